@@ -12,9 +12,12 @@ import {
   type Database,
   type EnabledLogin,
   isSameLogin,
+  LOGIN_FAILED,
   type PasswordRequest,
   ProviderError,
 } from "../../providers/provider.ts";
+import { normalize } from "../../resource/conditions/condition.ts";
+import { causeThen } from "../../resource/conditions/provider_failure.ts";
 import { type Context, forSecret } from "../../resource/context.ts";
 import { planConnections } from "../../resource/model/connections.ts";
 import { desiredSpec, isManaged } from "../../resource/model/spec.ts";
@@ -66,8 +69,8 @@ export async function readPassword(run: SecretRun): Promise<Password> {
 }
 
 /**
- * Logs in with a password. Returns why it does not work, or `undefined` if it does or if the provider cannot
- * test it.
+ * Logs in with a password. Returns why it does not work, or `undefined` if it does or if the provider has no logins.
+ * Throws if there is no verdict, for example because the server is full.
  */
 export async function refusalOf(
   run: SecretRun,
@@ -79,8 +82,15 @@ export async function refusalOf(
   if (database?.access?.logins === undefined) return undefined;
   const user = enabledLogin(ctx, alternate)?.username;
   if (user === undefined) return "the login is disabled";
-  return await run.env.client.tryLogin(database.id, { user, password }, priority, run.call);
+  try {
+    return await run.env.client.tryLogin(database.id, { user, password }, priority, run.call);
+  } catch (error) {
+    if (error instanceof ProviderError && error.code === LOGIN_FAILED) return error.message;
+    throw error;
+  }
 }
+
+const UNCHECKED = "The operator could not check who has access to the database, and retries after each poll.";
 
 /**
  * Finds out, with the main user's login, what an administrator must still do for an imported database. Returns
@@ -107,11 +117,18 @@ export async function checkImport(
     const { namespace, name } = object.metadata;
     const fields = { code: "LoginCheckFailed", namespace, name, error: error.message } as const;
     env.log.log("warn", "Failed to check the access to an imported database", fields);
+    // Before its first password is published, an import has no earlier result to keep.
+    if (secret.importCheck === undefined && bindingOf(object, undefined)?.id !== database.id) {
+      secret.putImportCheck(causeThen(normalize(error.message), UNCHECKED));
+    }
     return false;
   }
 }
 
-/** Returns whether the main user's connection Secret can log in to a database that the resource does not own yet. */
+/**
+ * Returns whether the main user's connection Secret can log in to a database that the resource does not own yet.
+ * Throws unless the server accepts or refuses the credentials, because either result can end a tenant's access.
+ */
 export async function hasWorkingSecret(
   { env, ctx: { object }, signal, call }: OperationRun,
   { id, access }: Database,

@@ -14,6 +14,9 @@ export interface LoginCredentials {
   readonly password: string;
 }
 
+/** The code of an error that shows that a login does not work, but not that its credentials are wrong. */
+export const LOGIN_FAILED = "LoginFailed";
+
 /** A user that had more open sessions than its share when the connection limits changed. */
 export interface ExceededShare {
   /** Absent for the main user. */
@@ -74,8 +77,10 @@ export interface Logins {
   /**
    * Tests an application's credentials by connecting to the database with them. Returns the server's error
    * message if no client could log in with them: the password is wrong, or the user is disabled or has no
-   * access to the database. Returns `undefined` if they work, or if the server refuses for another reason,
-   * such as a connection limit.
+   * access to the database. Returns `undefined` only if the login has worked.
+   *
+   * @throws {ProviderError} With the code {@linkcode LOGIN_FAILED}, if the server refuses for an unknown reason. Any
+   * other error, such as that of a full server, says nothing about the login.
    */
   test?(id: string, credentials: LoginCredentials, options: CallOptions): Promise<string | undefined>;
   /**

@@ -7,7 +7,7 @@ import { DEFAULT_PREFIX } from "../sql/names.ts";
 import { askToRun, type Findings } from "../sql/servers.ts";
 import { isStatementError } from "./errors.ts";
 import { setupProblem } from "./grants.ts";
-import type { Engine } from "./passwords.ts";
+import { allowedPlugins, type Engine, type Plugin } from "./passwords.ts";
 import { checkPrivileges } from "./privileges.ts";
 import { literal, type Session } from "./session.ts";
 import { type Charset, encodingOf } from "./settings.ts";
@@ -31,6 +31,7 @@ const HARMFUL = [
 ] as const;
 
 const VARIABLES = ["version", "log_bin", "partial_revokes", "strict_password_validation"]
+  .concat("authentication_policy", "default_authentication_plugin")
   .concat(HARMFUL.map(([name]) => name));
 
 /** Returns the engine and the three version numbers in the result of `VERSION()`. */
@@ -41,11 +42,19 @@ export function parseVersion(text: string): { engine: Engine; version: string } 
   };
 }
 
-/** Runs the checks. `grantable` is what the operator can grant on a database in place of `ALL`. */
+/** What the checks have found, and what they have learned about creating users. */
+export interface ServerFindings extends Findings {
+  /** What the operator can grant on a database in place of `ALL`. */
+  readonly grantable: string;
+  /** The authentication plugins that users can have. A new user gets the first. */
+  readonly plugins: readonly Plugin[];
+}
+
+/** Runs the checks. */
 export async function checkServer(
   session: Session,
   options: Charset & { readonly prefix?: string | undefined },
-): Promise<Findings & { readonly grantable: string }> {
+): Promise<ServerFindings> {
   const rows = await session.query<{ Variable_name: string; Value: string }>(
     `SHOW GLOBAL VARIABLES WHERE Variable_name IN (${VARIABLES.map(literal)})`,
   );
@@ -76,6 +85,11 @@ export async function checkServer(
     setupProblem: problems.filter(Boolean).join(" ") || undefined,
     warnings: [...warnings, ...privileges.warnings],
     grantable: privileges.grantable,
+    plugins: allowedPlugins(
+      engine,
+      variables.get("authentication_policy"),
+      variables.get("default_authentication_plugin"),
+    ),
   };
 }
 

@@ -8,6 +8,7 @@ import { DeadlineError } from "../../util/wait.ts";
 import { lostResponseClass, printable } from "../classify.ts";
 import { ProviderError, type ProviderErrorClass, TIMED_OUT } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
+import { loginError } from "../sql/logins.ts";
 
 /** The server error numbers that the provider handles, by meaning. */
 export const ERRORS = {
@@ -21,6 +22,16 @@ export const ERRORS = {
   user: [1396, 4006],
   /** ALTER USER failed because the user does not exist. `validate_password` reports that as 1819. */
   noUser: [1396, 1819],
+  /** GRANT failed because the user does not exist. */
+  noGrantee: [1410],
+  /** The user's authentication plugin is not loaded. */
+  noPlugin: [1524],
+  /** ALTER USER failed because no client can log in as the user: see `noUser` and `noPlugin`. */
+  unusableUser: [1396, 1524, 1819],
+  /** A password cannot be retained, because the user has another plugin (3894) or this one is not loaded. */
+  otherPlugin: [1524, 3894],
+  /** A password cannot be retained, because the user is missing or has none, or the new hash is invalid (1827). */
+  cannotRetain: [1396, 1819, 1827, 3878],
   /** REVOKE failed, because there is no such grant or the operator's own grants do not cover it. */
   cannotRevoke: [1044, 1141, 1142, 1147, 1370, 1403],
   /** REVOKE failed, because there is no such grant. */
@@ -38,10 +49,15 @@ export const ERRORS = {
   forbidden: [1044, 1142, 1143, 1227, 1410],
   /** Wrong password or host, expired password, locked user, or TLS required. */
   unauthorized: [1045, 1130, 1698, 1820, 1862, 3118, 3159, 4151],
-  /** Wrong or expired password, locked user, or no access to the database. */
-  loginRefused: [1044, 1045, 1698, 1820, 1862, 3118, 4151],
-  /** The password is right, but the user is locked. */
-  userLocked: [3118, 4151],
+  /**
+   * Wrong or expired password, locked user, or no access to the database. For a user that does not exist, MySQL 8.4
+   * picks a plugin, which may not be loaded (1524).
+   */
+  loginRefused: [1044, 1045, 1524, 1698, 1820, 1862, 3118, 4151],
+  /** The password is right but the user is locked, or no password works because its plugin is not loaded. */
+  userLocked: [1524, 3118, 4151],
+  /** The server is out of memory or threads, is offline, refuses the operator's host, or had a network error. */
+  unavailable: [1037, 1041, 1043, 1047, 1129, 1130, 1135, 1158, 1159, 1160, 1161, 3032],
   /** The server has no free connection. */
   full: [1040],
   lockTimeout: [1205],
@@ -66,14 +82,20 @@ export function isStatementError(error: unknown): boolean {
   return errorNumber(error) !== undefined && !isError(error, "interrupted");
 }
 
+/** The codes with which the driver gives up if the server asks for a plugin that it lacks. */
+const UNSUPPORTED_PLUGIN = ["AUTH_SWITCH_PLUGIN_ERROR", "MYSQL_CLEAR_PASSWORD_NOT_ENABLED"];
+
 /**
- * Returns the server's message if the error shows that no client could log in with these credentials, for
- * example because the password is wrong. Returns `undefined` for other server errors, and rethrows errors
- * that did not come from the server.
+ * Returns the server's message if the error of a test login shows that no client could log in with these
+ * credentials, for example because the password is wrong. Throws for any other error.
  */
-export function loginRefusal(error: unknown): string | undefined {
+export function loginRefusal(error: unknown): string {
+  if (isError(error, "loginRefused")) return printable(messageOf(error));
+  // For a user that does not exist, MariaDB asks for the plugin of some other user.
+  if (UNSUPPORTED_PLUGIN.includes((error as { code?: string }).code ?? "")) throw loginError(error, false);
   if (errorNumber(error) === undefined) throw error;
-  return isError(error, "loginRefused") ? printable(messageOf(error)) : undefined;
+  const passing = ["transient", "interrupted", "lockTimeout", "unavailable"] as const;
+  throw loginError(error, passing.some((meaning) => isError(error, meaning)));
 }
 
 /** Returns a provider error whose text is safe to display. */

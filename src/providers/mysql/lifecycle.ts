@@ -58,6 +58,7 @@ import {
 } from "../sql/requests.ts";
 import { withoutIdleHolder } from "../sql/usernames.ts";
 import { requestedSettings } from "../sql/settings.ts";
+import { refuseOtherDefiners } from "./definers.ts";
 import { type CatalogEntry, lostRecord } from "./entry.ts";
 import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
 import { hasTenant, openGrant, revokeFromTenants, writersOf } from "./grants.ts";
@@ -214,7 +215,11 @@ export class Lifecycle {
     if (stored === undefined) throw this.#unmanaged();
     await this.#refuseOutdated(stored);
     const adopted = stored.request === undefined;
-    if (adopted) await this.#refuseOtherDefiners(stored, login.user === undefined ? username : undefined);
+    const explain = async (error: unknown): Promise<never> => {
+      if (!database.handmade || !isError(error, "databaseForbidden")) throw error;
+      throw await this.server.lacksPrivileges(this.session, this.id.name, "CannotGrant");
+    };
+    if (adopted) await refuseOtherDefiners(this.#users, stored, login, username).catch(explain);
     let record = await this.#users.limit(stored, limits);
     // The next steps can fail, and the record must say which limits the logins have.
     if (record !== stored) await this.#save(record);
@@ -226,10 +231,7 @@ export class Lifecycle {
     if (username !== undefined) record = await this.#users.name(record, n, { ...login, username }, isNew);
     // Save first, so that the record lists every user that can log in, even after a crash.
     await this.#commit(change, record);
-    await this.#users.enable(record, n, this.#users.hash(password)).catch(async (error) => {
-      if (!database.handmade || !isError(error, "databaseForbidden")) throw error;
-      throw await this.server.lacksPrivileges(this.session, this.id.name, "CannotGrant");
-    });
+    await this.#users.enable(record, n, await this.#users.hashFor(record, n, password)).catch(explain);
     return await this.#result();
   }
 
@@ -524,25 +526,6 @@ export class Lifecycle {
     await this.#users.shutOut(record, (isTenant) => isTenant);
     const others = new Set([...grants.map(({ user }) => user), ...await this.#users.otherSessions()]);
     return [...others.difference(new Set(usersOf(record)))];
-  }
-
-  /**
-   * Throws if a view, routine, trigger or event in the database runs as a user (its DEFINER) that the
-   * operator did not create. Anyone with the connection Secret could gain that user's privileges by replacing
-   * a table or function that the code uses.
-   */
-  async #refuseOtherDefiners(record: DatabaseRecord, username?: string): Promise<void> {
-    const [object] = await this.#users.storedCode("NOT IN", usersOf(record));
-    if (object === undefined) return;
-    // The error below asks the administrator to make this user the DEFINER. Create the user now, without
-    // privileges, because MySQL refuses to create a user that is already named as a DEFINER.
-    const user = userOf(username ? await this.#users.name(record, 0, { username }) : record, 0);
-    await this.#users.reserve(user);
-    const definer = literal(user);
-    const text =
-      `has code that runs as another user, whose privileges applications could gain, such as ${object}. ` +
-      `Ask an administrator to recreate its views, routines, triggers and events with DEFINER = ${definer}`;
-    throw this.#error("rejected", "UnsafeLogin", text);
   }
 
   /** Drops the database if it exists, and then removes its users and its record. */

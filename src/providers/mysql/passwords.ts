@@ -1,13 +1,22 @@
 /**
- * Hashes passwords in each engine's default format, so that they cannot appear in server logs.
+ * Hashes passwords for the server's authentication plugins, so that they cannot appear in server logs.
  *
  * @module
  */
 import { Buffer } from "node:buffer";
 import { hash, randomBytes } from "node:crypto";
 
-/** The authentication plugin of each engine. */
-export const PLUGINS = { mysql: "caching_sha2_password", mariadb: "mysql_native_password" } as const;
+/** How the hashes of each supported plugin start. */
+const PREFIXES = { caching_sha2_password: "$A$005$", mysql_native_password: "*", sha256_password: "$5$" };
+
+/** An authentication plugin that the operator can hash passwords for. */
+export type Plugin = keyof typeof PREFIXES;
+
+/** The plugins that users can have on each engine. The first is the engine's default. */
+export const PLUGINS = {
+  mysql: ["caching_sha2_password", "mysql_native_password", "sha256_password"],
+  mariadb: ["mysql_native_password"],
+} satisfies Record<string, Plugin[]>;
 
 /** A supported engine. */
 export type Engine = keyof typeof PLUGINS;
@@ -15,18 +24,38 @@ export type Engine = keyof typeof PLUGINS;
 const ALPHABET = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
 /**
+ * Returns the supported plugins that a server allows, with the one for new users first.
+ *
+ * @param policy MySQL's `authentication_policy`. It starts with a required plugin, with `*:` and a default, or with `*`.
+ * @param fallback MySQL 8.0's `default_authentication_plugin`.
+ */
+export function allowedPlugins(engine: Engine, policy = "*", fallback?: string): readonly Plugin[] {
+  const [first, preferred = fallback] = policy.toLowerCase().split(",")[0]!.trim().split(":");
+  const required = PLUGINS[engine].filter((plugin) => plugin === first);
+  if (required.length > 0) return required;
+  return PLUGINS[engine].toSorted((a, b) => Number(b === preferred) - Number(a === preferred));
+}
+
+/** Returns the plugin for which {@linkcode hashPassword} made a hash. */
+export function pluginOf(passwordHash: string): Plugin {
+  return PLUGINS.mysql.find((plugin) => passwordHash.startsWith(PREFIXES[plugin]))!;
+}
+
+/**
  * Hashes a password. If none is given, returns a random hash that no known password matches, because an empty
  * hash lets anyone log in.
  */
-export function hashPassword(engine: Engine, password?: string): string {
-  if (engine === "mariadb") {
-    return `*${hash("sha1", hash("sha1", password ?? randomBytes(32), "buffer")).toUpperCase()}`;
+export function hashPassword(plugin: Plugin, password?: string): string {
+  const prefix = PREFIXES[plugin];
+  if (plugin === "mysql_native_password") {
+    return prefix + hash("sha1", hash("sha1", password ?? randomBytes(32), "buffer")).toUpperCase();
   }
   const salt = randomBytes(10).toString("hex");
   const digest = password === undefined
     ? randomBytes(32)
     : sha256Crypt(Buffer.from(password), Buffer.from(salt));
-  return `$A$005$${salt}${encodeDigest(digest)}`;
+  const separator = plugin === "sha256_password" ? "$" : "";
+  return prefix + salt + separator + encodeDigest(digest);
 }
 
 /**

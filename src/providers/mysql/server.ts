@@ -6,6 +6,7 @@
 import { LRUCache } from "lru-cache";
 import type { ServerAddress } from "../../api/server_list.ts";
 import { type Clock, NOW } from "../../util/clock.ts";
+import { equal } from "../../util/equal.ts";
 import { printable } from "../classify.ts";
 import { type Database, ProviderError, type SessionCount, type UnreadableDatabase } from "../provider.ts";
 import { Call } from "../sql/call.ts";
@@ -18,10 +19,10 @@ import { cannotRead, parseRecord, unreadableRecord } from "../sql/record.ts";
 import { askToRun, SqlServer, type SqlServerInfo } from "../sql/servers.ts";
 import { requiresTls } from "../sql/tls.ts";
 import type { UsernameParameters } from "../sql/usernames.ts";
-import { checkServer, parseVersion } from "./checks.ts";
+import { checkServer, parseVersion, type ServerFindings } from "./checks.ts";
 import { type CatalogEntry, toEntry } from "./entry.ts";
 import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
-import type { Engine } from "./passwords.ts";
+import { type Engine, PLUGINS } from "./passwords.ts";
 import {
   grantPattern,
   hasTag,
@@ -39,7 +40,7 @@ import type { Charset } from "./settings.ts";
 const UNMEASURED_MS = 600_000;
 
 /** What a server reported about itself. */
-export interface ServerInfo extends SqlServerInfo {
+export interface ServerInfo extends SqlServerInfo, Pick<ServerFindings, "grantable" | "plugins"> {
   readonly engine: Engine;
   readonly version: string;
   /**
@@ -49,8 +50,6 @@ export interface ServerInfo extends SqlServerInfo {
   readonly literalGrants: boolean;
   /** The server's default collation. */
   readonly collation: string;
-  /** What the operator can grant on a database in place of `ALL`. */
-  readonly grantable: string;
 }
 
 /** Options for {@linkcode Server}. */
@@ -105,7 +104,7 @@ export class Server extends SqlServer<ServerInfo> {
   #measureAfter = NOW;
   /** Whether this process has seen the operator's schema disappear. */
   #lostSchema = false;
-  #findings: Awaited<ReturnType<typeof checkServer>> = { warnings: [], grantable: "ALL" };
+  #findings: ServerFindings | undefined;
 
   constructor(address: ServerAddress, peers: () => readonly SqlServer[], readonly options: ServerOptions) {
     super(address, peers, knockWithLogin(address, options));
@@ -114,7 +113,10 @@ export class Server extends SqlServer<ServerInfo> {
 
   override probe(call: Call): Promise<ServerInfo> {
     return this.pool.run(call, async (session) => {
+      const before = this.#findings;
       this.#findings = await checkServer(session, this.options);
+      // The findings may have changed because an administrator has granted a privilege.
+      if (before !== undefined && !equal(before, this.#findings)) this.pool.renew();
       const { setupProblem } = this.#findings;
       return await this.#describe(session).catch((error) => {
         const explained = isError(error, "forbidden") && setupProblem !== undefined;
@@ -278,7 +280,7 @@ export class Server extends SqlServer<ServerInfo> {
       literalGrants: row.literalGrants === 1,
       collation: row.collated,
       tlsOnly: row.tlsOnly === 1,
-      ...this.#findings,
+      ...this.#findings ?? { grantable: "ALL", plugins: PLUGINS[engine] },
     });
   }
 

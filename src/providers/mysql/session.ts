@@ -105,7 +105,9 @@ export class ServerPool {
   encrypted: boolean | undefined;
   /** The pools with and without TLS. */
   readonly #pools = new Map<boolean, Pool>();
-  readonly #configured = new WeakSet<object>();
+  /** For each connection that has been set up, the value that `#generation` had then. */
+  readonly #configured = new WeakMap<object, number>();
+  #generation = 0;
   readonly #running = new Set<Promise<unknown>>();
   readonly #sockets = new Set<Socket>();
   readonly #loginSlot = new Semaphore(1);
@@ -149,6 +151,11 @@ export class ServerPool {
     return await this.#loginSlot.run(() => pool.run(call, inspect).finally(() => pool.close()), call.signal);
   }
 
+  /** Makes later calls use new connections, because a session keeps the global privileges that it began with. */
+  renew(): void {
+    this.#generation++;
+  }
+
   /** Closes all connections, waiting for the calls that use them. */
   async close(): Promise<void> {
     if (this.#closed) return;
@@ -161,6 +168,7 @@ export class ServerPool {
 
   async #run<T>(call: Call, work: (session: Session) => Promise<T>): Promise<T> {
     call.signal.throwIfAborted();
+    const generation = this.#generation;
     const connecting = this.#connect();
     const connection = await abortable(connecting, call.signal).catch((error: unknown) => {
       connecting.then((late) => late.release(), () => {});
@@ -172,10 +180,11 @@ export class ServerPool {
     try {
       if (!this.#configured.has(connection.connection)) {
         await session.query(sessionSettings(this.options.timeoutMs));
-        this.#configured.add(connection.connection);
+        this.#configured.set(connection.connection, generation);
       }
       return await work(session);
     } catch (error) {
+      if (isError(error, "globalForbidden")) this.renew();
       clean = isStatementError(error) || error instanceof ProviderError || call.isFence(error);
       throw error;
     } finally {
@@ -209,7 +218,11 @@ export class ServerPool {
     if (!this.#pools.has(tls)) this.#pools.set(tls, this.#open(mysql.createPool, tls));
     const connection = await this.#pools.get(tls)!.getConnection();
     this.encrypted = tls;
-    return connection;
+    if ((this.#configured.get(connection.connection) ?? this.#generation) === this.#generation) {
+      return connection;
+    }
+    connection.destroy();
+    return await this.#acquire(tls);
   }
 
   #open(create: typeof createPool, tls: boolean): Pool {

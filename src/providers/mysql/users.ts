@@ -9,6 +9,7 @@
 import { printable } from "../classify.ts";
 import {
   allLogins,
+  enabledIn,
   exceededShares,
   isAlternate,
   limitOf,
@@ -27,7 +28,7 @@ import { checkUsername, type ChosenName, requireRemoved, usernameTaken } from ".
 import { explainRefusal, refuseMoved, refuseUnmarked } from "./altered_users.ts";
 import { errorNumber, type ERRORS, failure, isError } from "./errors.ts";
 import { REQUIRE_PROCESS } from "./grants.ts";
-import { hashPassword, PLUGINS } from "./passwords.ts";
+import { hashPassword, type Plugin, pluginOf } from "./passwords.ts";
 import { kill, revokeAll } from "./privileges.ts";
 import { type DatabaseRecord, generatedUser, grantPattern, loginsOf, userOf, usersOf } from "./record.ts";
 import type { Server } from "./server.ts";
@@ -68,9 +69,15 @@ export class Users {
     private readonly database: string,
   ) {}
 
-  /** Hashes a password, or a random one that nobody knows. */
+  /** Hashes a password, or a random one that nobody knows, for a new user. */
   hash(password?: string): string {
-    return hashPassword(this.server.info!.engine, password);
+    return hashPassword(this.server.info!.plugins[0]!, password);
+  }
+
+  /** Hashes a password for login `n`. It keeps its plugin, or gets that of the login that it takes over from. */
+  async hashFor(record: DatabaseRecord, n: number, password: string): Promise<string> {
+    const inUse = enabledIn(record).includes(otherLogin(n)) ? otherLogin(n) : n;
+    return hashPassword(await this.#pluginOf(userOf(record, inUse)), password);
   }
 
   /** Like {@linkcode withNames}, but throws instead of forgetting a user that still has access. */
@@ -79,9 +86,17 @@ export class Users {
     return await withNames(this.session, record);
   }
 
-  /** Creates a user without privileges or a known password, unless it exists. */
+  /** Creates a locked user without privileges or a known password, unless it exists. */
   async reserve(user: string): Promise<void> {
-    await this.#change(user, `CREATE USER ${this.#definition(user, this.hash())}`, "user");
+    await this.#change(user, `CREATE USER ${this.#definition(user, this.hash())} ACCOUNT LOCK`, "user");
+  }
+
+  /** Grants a user privileges on the database, by default an `Owner`'s. That does not let a locked user log in. */
+  async grant(user: string, privileges = this.server.info!.grantable): Promise<void> {
+    const text = `GRANT ${privileges} ON ${this.#object} TO ${account(user)}`;
+    if (await this.#change(user, text, "noPlugin")) return;
+    await this.#lockAccount(user); // That replaces a plugin which an upgrade has removed.
+    await this.#change(user, text);
   }
 
   /** Throws unless a new user can have this name, and holds the name until the call ends. */
@@ -132,7 +147,7 @@ export class Users {
         `stays with an earlier user until another Owner drops or recreates its ${code}`,
       );
     }
-    if (await this.#lockAccount(username, this.hash())) {
+    if (await this.#lockAccount(username)) {
       await revokeAll(this.session, account(username), this.#object);
     }
     await this.#endSessions([username]);
@@ -151,8 +166,7 @@ export class Users {
     const definition = `${this.#definition(user, hash, this.server.usersRequireTls)}${limit} ACCOUNT UNLOCK`;
     const created = await this.#change(user, `CREATE USER ${definition}`, "user");
     const { access } = userAt(record, n);
-    const privileges = access === "Owner" ? this.server.info!.grantable : PRIVILEGES[access];
-    await this.#change(user, `GRANT ${privileges} ON ${this.#object} TO ${account(user)}`);
+    await this.grant(user, access === "Owner" ? undefined : PRIVILEGES[access]);
     if (!created) await this.#change(user, `ALTER USER ${definition}`);
   }
 
@@ -163,7 +177,7 @@ export class Users {
     const users = loginsOf(record);
     for (const [n, user] of users.entries()) {
       const limit = `WITH MAX_USER_CONNECTIONS ${limitOf(record, n) ?? 0}`;
-      await this.#change(user, `ALTER USER ${account(user)} ${limit}`, "noUser");
+      await this.#change(user, `ALTER USER ${account(user)} ${limit}`, "unusableUser");
     }
     const ends = raisesShare(before, record);
     // A limit that ends no session must apply even if the operator has lost the privilege to see them.
@@ -188,7 +202,7 @@ export class Users {
     const namesOf = (numbers: number[]) => numbers.map((n) => userOf(record, n));
     const ending = request.endSessions === true ? namesOf(disabled) : [];
     if (owners.length > 0) await this.#endSessions(ending); // See `disconnect`.
-    for (const user of namesOf(disabled)) await this.#lockAccount(user, this.hash());
+    for (const user of namesOf(disabled)) await this.#lockAccount(user);
     if (ending.length > 0) await this.#endSessions(ending);
     await refuseMoved(this.session, namesOf(disabled));
     // Unlike a view or trigger, a routine or event can run DDL for a login that has less access.
@@ -207,7 +221,7 @@ export class Users {
     if (slot > 1) await this.reserve(userOf(record, loginsIn(slot - 1)[0]));
     const users: string[] = [];
     for (const user of loginsIn(slot).map((n) => userOf(record, n))) {
-      if (await this.#lockAccount(user, this.hash())) users.push(user);
+      if (await this.#lockAccount(user)) users.push(user);
     }
     const mark = Object.entries(record.usernames ?? {}).find(([, name]) =>
       name === userOf(record, loginsIn(slot)[0])
@@ -243,16 +257,15 @@ export class Users {
    * events. Also ends the sessions on the database of each other user that `others` accepts.
    */
   async shutOut(record: DatabaseRecord, others?: Others): Promise<void> {
-    const hash = this.hash(record.probePassword);
     const existing = [];
     for (const user of usersOf(record)) {
-      if (!await this.#lockAccount(user, hash)) continue;
+      if (!await this.#lockAccount(user, record.probePassword)) continue;
       await revokeAll(this.session, account(user), this.#object);
       existing.push(user);
     }
     // A session can change its own password until it ends, so replace the passwords again afterward.
     if (await this.#endSessions(usersOf(record), others)) {
-      for (const user of existing) await this.#lockAccount(user, hash);
+      for (const user of existing) await this.#lockAccount(user, record.probePassword);
     }
     await refuseMoved(this.session, usersOf(record));
   }
@@ -270,8 +283,7 @@ export class Users {
     for (const name of usersOf(record)) {
       const { access, former } = logins.get(name) ?? { access: "Owner", former: true };
       if (access !== "Owner" || !await this.exists(name)) continue;
-      const privileges = former === true ? FORMER_PRIVILEGES : this.server.info!.grantable;
-      await this.session.mutate(`GRANT ${privileges} ON ${this.#object} TO ${account(name)}`);
+      await this.grant(name, former === true ? FORMER_PRIVILEGES : undefined);
     }
   }
 
@@ -354,8 +366,27 @@ export class Users {
     );
   }
 
-  /** Locks a user and replaces its passwords. Returns false if the user does not exist. */
-  async #lockAccount(user: string, hash: string): Promise<boolean> {
+  /**
+   * Returns a user's plugin, or the one for new users if the user is missing or its plugin is of no use. The operator
+   * may not read that from `mysql.user`. So it sends a change that always fails: the server compares the plugins
+   * before it rejects the hash.
+   */
+  async #pluginOf(user: string): Promise<Plugin> {
+    const { plugins } = this.server.info!;
+    for (const plugin of plugins.length > 1 ? plugins : []) {
+      const text = `ALTER USER ${
+        account(user)
+      } IDENTIFIED WITH ${plugin} AS 'invalid' RETAIN CURRENT PASSWORD`;
+      const matches = await this.#change(user, text, "otherPlugin")
+        .catch((error) => isError(error, "cannotRetain") || Promise.reject(error));
+      if (matches) return plugin;
+    }
+    return plugins[0]!;
+  }
+
+  /** Locks a user and replaces its passwords, by default with a random one. Returns false if the user does not exist. */
+  async #lockAccount(user: string, password?: string): Promise<boolean> {
+    const hash = hashPassword(await this.#pluginOf(user), password);
     const found = await this.#change(user, `ALTER USER ${this.#definition(user, hash)} ACCOUNT LOCK`, "user");
     if (found && this.server.info!.engine === "mysql") {
       await this.session.mutate(`ALTER USER ${account(user)} DISCARD OLD PASSWORD`);
@@ -365,7 +396,8 @@ export class Users {
 
   /** Tests for a user with an ALTER USER that changes nothing, because the operator may not read `mysql.user`. */
   exists(user: string): Promise<boolean> {
-    return this.#change(user, `ALTER USER ${account(user)}`, "noUser");
+    return this.#change(user, `ALTER USER ${account(user)}`, "noUser")
+      .catch((error) => isError(error, "noPlugin") || Promise.reject(error));
   }
 
   /** Like `Session.mutate`, for a statement that changes `user`. */
@@ -383,6 +415,6 @@ export class Users {
   }
 
   #identified(account: string, hash: string): string {
-    return `${account} IDENTIFIED WITH ${PLUGINS[this.server.info!.engine]} AS ${literal(hash)}`;
+    return `${account} IDENTIFIED WITH ${pluginOf(hash)} AS ${literal(hash)}`;
   }
 }

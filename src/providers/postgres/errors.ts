@@ -7,6 +7,7 @@ import { DeadlineError } from "../../util/wait.ts";
 import { lostResponseClass, printable } from "../classify.ts";
 import { type Database, movedTo, ProviderError, type ProviderErrorClass, TIMED_OUT } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
+import { loginError } from "../sql/logins.ts";
 import type { DatabaseId } from "../sql/names.ts";
 import { type ChosenName, usernameTaken } from "../sql/usernames.ts";
 
@@ -36,19 +37,22 @@ export function isContended(error: unknown): boolean {
   return ["55P03", "40P01", "XX000"].includes(sqlState(error) ?? "");
 }
 
+/** The server is out of resources or connections, is starting or stopping, or has lost the connection. */
+const PASSING = /^(53...|57...|08...|40...|55P03)$/;
+
 /**
- * Returns the server's message if it refused a connection for a reason that applies to any client: a wrong
- * password, a role that cannot log in, or no CONNECT privilege. A `pg_hba.conf` refusal also has SQLSTATE
- * 28000, but returns `undefined`, because it may apply only to the operator's host. Rethrows errors that did
- * not come from the server.
+ * Returns the server's message if it refused a test login for a reason that applies to any client: a wrong
+ * password, a role that cannot log in, or no CONNECT privilege. Throws for any other error. A `pg_hba.conf` refusal
+ * also has SQLSTATE 28000, but says nothing about the login, because it may apply only to the operator's host.
  */
-export function loginRefusal(error: unknown): string | undefined {
+export function loginRefusal(error: unknown): string {
   const state = sqlState(error);
   if (state === undefined) throw error;
   const { message, routine } = error as Error & { routine?: string };
   const refused = state === "28P01" || state === "42501" ||
     (state === "28000" && routine === "InitializeSessionUserId");
-  return refused ? printable(message) : undefined;
+  if (refused) return printable(message);
+  throw loginError(error, state === "28000" || PASSING.test(state));
 }
 
 /** Error classes by SQLSTATE (see appendix A of the PostgreSQL manual). The first match wins. */

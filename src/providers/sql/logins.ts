@@ -13,12 +13,15 @@ import * as z from "zod";
 import { budgetOf, type ConnectionBudget, shareOf } from "../../api/connections.ts";
 import { ACCESS_LEVELS, MAX_USERS } from "../../api/users.ts";
 import { equal } from "../../util/equal.ts";
+import { messageOf } from "../../util/text.ts";
+import { printable } from "../classify.ts";
 import {
   type Configuration,
   type DisableRequest,
   type EnabledLogin,
   type ExceededShare,
   type Login,
+  LOGIN_FAILED,
   ProviderError,
 } from "../provider.ts";
 
@@ -252,6 +255,14 @@ export function formerSlots(record: LoginRecord, slots = record.users?.length ??
   return slots === 0
     ? {}
     : { users: Array.from({ length: slots }, formerUser), lastSlot: record.lastSlot ?? slots };
+}
+
+/** Returns the error of a test login that failed, but not for its credentials. `isPassing` if the cause is known to be harmless. */
+export function loginError(cause: unknown, isPassing: boolean): ProviderError {
+  const text = printable(messageOf(cause));
+  return isPassing
+    ? new ProviderError("busy", `Cannot test the login now: ${text}`, { code: "LoginUntested" })
+    : new ProviderError("rejected", `The test login failed: ${text}`, { code: LOGIN_FAILED });
 }
 
 /** Returns the `notice` field that reports the first of the `findings` about a removed `Owner`, if there is one. */

@@ -281,7 +281,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   DriftNotRepairable: {
     actionBy: "user",
     means:
-      "The spec asks for a downgrade, or the provider accepted an update but did not apply it. The operator tries an update three times, but only once if it interrupts service, as a version upgrade does.",
+      "The spec asks for a downgrade, a MySQL database has another encoding or collation than the spec, or the provider accepted an update but did not apply it. The operator tries an update three times, but only once if it interrupts service, as a version upgrade does.",
     operator: "Retries the update after 4 hours, unless it interrupts service. Never downgrades a database.",
     user: "Edit the spec to match the database, or set the `db.my.domain/reconcile` annotation to retry now.",
     commands: [RECONCILE],
@@ -315,7 +315,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   ImportIncomplete: {
     actionBy: "user",
     means:
-      "Every tenant on the server has access to an imported database, or its login cannot use tables that other roles own.",
+      "Every tenant on the server has access to an imported database, or its login cannot use tables that other roles own, or the operator could not check that yet.",
     operator:
       "Keeps managing the database, and checks again after each poll. It does not change these grants or owners.",
     user: "Ask an administrator to run the statements in the message.",

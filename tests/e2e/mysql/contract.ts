@@ -3,6 +3,7 @@ import { providerContract } from "../../contract/provider/suite.ts";
 import { sqlContract } from "../../contract/provider/sql/suite.ts";
 import { LONG } from "../../support/long.ts";
 import { CONNECTION_LIMIT_TESTS } from "../providers/connection_limits.ts";
+import { LOGIN_CHECK_TESTS } from "../providers/login_check.ts";
 import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
 import { REPAIR_TESTS } from "../providers/repairs.ts";
 import { SPEC_TESTS } from "../providers/specs.ts";
@@ -55,6 +56,7 @@ for (const engine of LONG ? ENGINES : ["mariadb"] as const) {
     ...MYSQL_REFUSAL_TESTS,
     ...REPAIR_TESTS,
     ...SPEC_TESTS,
+    ...LOGIN_CHECK_TESTS,
     ...CONNECTION_LIMIT_TESTS,
     ...LONG && { ...NEWER_FORMAT_TESTS, ...USERNAME_OPERATOR_TESTS },
   });

@@ -3,20 +3,26 @@ import { createMysqlProvider, type MysqlProviderOptions } from "../../../src/pro
 import type { CreateRequest, Database } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { FaultProxy, mysqlProtocol } from "../../support/fault_proxy.ts";
-import { CALL, createRequest } from "../../support/provider_calls.ts";
+import { CALL, createRequest, waitFor } from "../../support/provider_calls.ts";
 import { LONG } from "../../support/long.ts";
-import { connect, type Engine, ENGINES, type MysqlServer, startMysql } from "../support/mysql.ts";
+import { connect, type Engine, ENGINES, type MysqlServer, setupSql, startMysql } from "../support/mysql.ts";
 
 export const PASSWORD = "first-0123456789abcdefghijklmnopqrstuvwxyz";
 export const MUTATES = /^(CREATE|REPLACE|INSERT|DELETE|ALTER|GRANT|REVOKE|BEGIN|DROP|KILL)/;
-/** Wrong password, and each engine's error for a locked account. */
-export const REFUSED = [1045, 3118, 4151];
+/** Wrong password, a missing user on MySQL 8.4, and each engine's error for a locked account. */
+export const REFUSED = [1045, 1524, 3118, 4151];
 
 const servers: Partial<Record<Engine, Promise<MysqlServer>>> = {};
 
-/** Returns a server without databases. It runs until the test process exits. */
+async function startWithoutOptionalGrants(engine: Engine): Promise<MysqlServer> {
+  const server = await startMysql(engine);
+  await server.sql(`DROP USER edb_operator; ${await setupSql(false)}`);
+  return server;
+}
+
+/** Returns a server without databases, where the operator has only the required grants. It runs until the test process exits. */
 export async function emptyServer(engine: Engine): Promise<MysqlServer> {
-  const server = await (servers[engine] ??= startMysql(engine));
+  const server = await (servers[engine] ??= startWithoutOptionalGrants(engine));
   await server.sql("DROP DATABASE IF EXISTS externaldatabase");
   const drops = (await objectsOn(server)).map((object) => `DROP ${object};`);
   if (drops.length > 0) await server.sql(drops.join(""));
@@ -71,7 +77,7 @@ export async function fixture(engine: Engine, options: Partial<MysqlProviderOpti
     login,
     idOf: (name: string) => `${identity}/${encodeURIComponent(name)}`,
     create: (change?: Partial<CreateRequest>) => provider.create(request(change), CALL),
-    async logsIn(database: Database, password = PASSWORD) {
+    async logsIn(database: Pick<Database, "access">, password = PASSWORD) {
       using session = await login(database, password).catch((error) =>
         REFUSED.includes(error.errno) ? null : Promise.reject(error)
       );
@@ -80,6 +86,31 @@ export async function fixture(engine: Engine, options: Partial<MysqlProviderOpti
     async [Symbol.asyncDispose]() {
       await provider.close();
       await proxy.close();
+    },
+  };
+}
+
+/** Repeats a statement as an application would, until it is stopped. `progress` and `stop` throw if it has failed. */
+export function keepWriting(session: Awaited<ReturnType<typeof connect>>, statement: string) {
+  let [count, stopped] = [0, false];
+  const running = (async () => {
+    for (; !stopped; count++) await session.sql(statement);
+  })();
+  const ended = running.catch(() => {});
+  return {
+    async progress() {
+      const goal = count + 3;
+      await Promise.race([running, waitFor("further writes", () => stopped || count > goal)]);
+    },
+    /** Returns how often the statement has run. */
+    async stop() {
+      stopped = true;
+      await running;
+      return count;
+    },
+    async [Symbol.asyncDispose]() {
+      stopped = true;
+      await ended;
     },
   };
 }

@@ -8,6 +8,7 @@ import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
 import { CALL, listAll } from "../../support/provider_calls.ts";
 import { CONNECTION_LIMIT_TESTS } from "../providers/connection_limits.ts";
+import { LOGIN_CHECK_TESTS } from "../providers/login_check.ts";
 import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
 import { EXPOSURE_TESTS, REPAIR_TESTS } from "../providers/repairs.ts";
 import { SPEC_TESTS } from "../providers/specs.ts";
@@ -79,6 +80,7 @@ sqlContract("PostgreSQL 18", () => subjectOn(18), {
   ...NEWER_FORMAT_TESTS,
   ...REPAIR_TESTS,
   ...SPEC_TESTS,
+  ...LOGIN_CHECK_TESTS,
   ...CONNECTION_LIMIT_TESTS,
   ...USERNAME_OPERATOR_TESTS,
   ...USERNAME_TESTS,

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { codeBlocks, read } from "../../docs/support.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
-import { outcome } from "../postgres/tenants.ts";
+import { hold, outcome } from "../postgres/tenants.ts";
 import { fixIn } from "../support/managed.ts";
 import { connect, startMysql } from "../support/mysql.ts";
 import { runOrThrow } from "../support/process.ts";
@@ -106,6 +106,21 @@ Deno.test("the statements that close an imported database keep its logins, and n
   await cluster.ready("legacy");
   const { username, password } = await cluster.secret("neighbor");
   assertEquals([await logIn(username!, password), await logIn("stranger")], ["42501", "42501"]);
+});
+
+Deno.test("an import is not Synced before the operator could log in to check it", async () => {
+  await using server = await newServer(16);
+  await sql(server, `CREATE ROLE legacy_owner ADMIN "${OPERATOR.user}"`);
+  await sql(server, "CREATE DATABASE legacy OWNER legacy_owner CONNECTION LIMIT 1");
+  await using _app = await hold(server, { database: "legacy" });
+  const adoption = [{ namespace: "default", providerIds: ["legacy"] }];
+  await using cluster = await TestCluster.start({ provider: "postgres", adoption }, {
+    servers: server.urlOf(OPERATOR),
+  });
+  await cluster.apply("legacy", { providerId: "legacy" });
+  await cluster.reports("legacy", "ImportIncomplete", "could not check");
+  await sql(server, "ALTER DATABASE legacy CONNECTION LIMIT -1");
+  await cluster.reports("legacy", "ImportIncomplete", "Every tenant");
 });
 
 Deno.test("an import from MariaDB is led to its class, and is not Synced while PUBLIC has access", async () => {

@@ -29,13 +29,16 @@ export async function connect(options: ConnectionOptions) {
   };
 }
 
-/** Returns the documented statements that are required, or those that are optional. */
-export async function setupSql(optional = false): Promise<string> {
-  const block = codeBlocks(
-    await read(optional ? "docs/reference/mysql.md" : "docs/tasks/administrator/set-up-server.md"),
-  )
-    .find(({ language, text }) => language === "sql" && text.startsWith(optional ? "GRANT" : "CREATE USER"));
-  return block!.text.replace("…", OPERATOR_PASSWORD);
+/** Returns the statements of the set-up guide, or only those that are required or `optional`. */
+export async function setupSql(optional?: boolean): Promise<string> {
+  const blockOf = async (page: string, start: string) =>
+    codeBlocks(await read(page)).find(({ language, text }) => language === "sql" && text.startsWith(start))!
+      .text;
+  const grants = await blockOf("docs/reference/mysql.md", "GRANT");
+  if (optional) return grants;
+  const all = (await blockOf("docs/tasks/administrator/set-up-server.md", "CREATE USER"))
+    .replace("…", OPERATOR_PASSWORD);
+  return optional === undefined ? all : all.replace(grants, "");
 }
 
 function serverProgram(engine: Engine): string {
@@ -80,17 +83,17 @@ export async function startMysql(engine: Engine, extra: readonly string[] = []) 
     ...commonFlags(dir),
     ...[`--port=${port}`, `--socket=${socketPath}`, "--skip-log-bin", "--performance-schema=OFF"],
     ...[`--ssl-cert=${dir}/server.crt`, `--ssl-key=${dir}/server.key`, "--bind-address=127.0.0.1,127.0.0.2"],
-    ...["--skip-name-resolve", ...(engine === "mysql" ? ["--mysqlx=OFF"] : []), ...extra],
+    ...["--skip-name-resolve", ...(engine === "mysql" ? ["--mysqlx=OFF"] : [])],
   ];
   /** Runs statements as the administrator. */
   const sql = async (text: string) => {
     using root = await connect({ socketPath, user: "root", multipleStatements: true });
     return await root.sql(text);
   };
-  const start = async () => {
+  const start = async (flags = extra) => {
     // MySQL honors the lock of a killed server until that process has been reaped.
     await runOrThrow("rm", ["-f", `${socketPath}.lock`]);
-    const pid = await startBackground({ name: engine, dir, command, args });
+    const pid = await startBackground({ name: engine, dir, command, args: [...args, ...flags] });
     return await waitFor(`${engine} to start`, async () => {
       if (!await isRunning(pid)) throw new Error(await Deno.readTextFile(`${dir}/${engine}.log`));
       return await sql("SELECT VERSION() AS version").catch(() => undefined);

@@ -334,15 +334,17 @@ Deno.test("a statement is known to have failed only if the server reports an err
 });
 
 Deno.test("a login counts as refused only if the reason applies to every client", () => {
-  const cases: [code: string, routine: string, refused: boolean][] = [
-    ["28P01", "auth_failed", true],
-    ["42501", "CheckMyDatabase", true],
-    ["28000", "InitializeSessionUserId", true],
-    ["28000", "ClientAuthentication", false], // pg_hba.conf
-    ["53300", "InitializeSessionUserId", false], // Too many connections.
+  const refusal = (code: string, routine: string) =>
+    loginRefusal(Object.assign(serverError(code), { routine }));
+  for (const code of ["28P01", "42501", "28000"]) assert(refusal(code, "InitializeSessionUserId"), code);
+  const others: [code: string, routine: string, errorClass: string][] = [
+    ["28000", "ClientAuthentication", "busy"], // pg_hba.conf
+    ["53300", "InitializeSessionUserId", "busy"], // Too many connections.
+    ["57P03", "ProcessStartupPacket", "busy"], // The server is starting.
+    ["58P01", "internal_load_library", "rejected"],
   ];
-  for (const [code, routine, refused] of cases) {
-    assertEquals(loginRefusal(Object.assign(serverError(code), { routine })) !== undefined, refused, code);
+  for (const [code, routine, errorClass] of others) {
+    assertEquals(assertThrows(() => refusal(code, routine), ProviderError).errorClass, errorClass, code);
   }
   assertThrows(() => loginRefusal(new Error("connection reset")), Error, "connection reset");
 });
