@@ -12,7 +12,7 @@ import { NAME, SYSTEM } from "../support/installed.ts";
 import { findBinary, startKube } from "../support/kube.ts";
 import { fixIn } from "../support/managed.ts";
 import { connect, OPERATOR_PASSWORD, startMysql } from "../support/mysql.ts";
-import { Namespace, until } from "../support/namespace.ts";
+import { classReaches, Namespace, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { startPostgres } from "../support/postgres.ts";
@@ -119,9 +119,13 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     if (!isPostgres) await run(adapt(makeDefault));
     const { name, key } = parseManifests(blocks(SETUP, "yaml")[0]!)[0]!.env[0].valueFrom.secretKeyRef;
     await query((await ns.secret(isPostgres ? name : "wiki-connection"))![key]!, "CREATE TABLE t (n int)");
+    await classReaches(kube, engine, "Configured", "True/Configured");
+    await apply("named", { username: "db_named" });
+    await ns.ready("named");
+    await query(await uriOf("named"), "CREATE TABLE t (n int)");
   });
   await step("the examples work on the same server", async () => {
-    const example = adapt(await read(`examples/${engine}.yaml`)).replace('"9"', `"${version}"`);
+    const example = adapt(await read(`examples/${engine}.yaml`));
     await run(`kubectl apply -f - <<'EOF'\n${example}EOF`);
     await ns.ready(isPostgres ? "search" : "shop");
     if (!isPostgres) return;
@@ -359,7 +363,7 @@ Deno.test("an administrator sets up PostgreSQL with the operator on their machin
 
 Deno.test("an administrator sets up MySQL with Helm", async (t) => {
   await using stack = new AsyncDisposableStack();
-  const server = stack.use(await startMysql("mysql")); // This runs the page's SQL.
+  const server = stack.use(await startMysql("mysql", ["--log-bin=binlog"])); // This runs the page's SQL, on a stock server.
   await follow(t, stack, {
     engine: "mysql",
     version: server.version,

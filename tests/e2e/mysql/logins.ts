@@ -1,25 +1,24 @@
 /** Tests the logins of a MySQL or MariaDB database. */
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { LONG } from "../../support/long.ts";
 import { ALTERNATE, MAIN, MIGRATOR, READER, removal, WRITER } from "../../support/logins.ts";
 import { CALL, failure } from "../../support/provider_calls.ts";
 import { managesUsers } from "../providers/operator_users.ts";
 import {
-  type Credentials,
   logIn,
   LOGIN_TESTS,
   rotatesWithoutFailedLogins,
   SLOW_LOGIN_TESTS,
   type SqlFixture,
 } from "../providers/rotation.ts";
-import { runDocumented, SLOW_USER_TESTS, USER_TESTS } from "../providers/users.ts";
+import { SLOW_USER_TESTS, USER_TESTS } from "../providers/users.ts";
 import { dropImport } from "../support/imports.ts";
 import { connect } from "../support/mysql.ts";
 import { assertRefused } from "../support/refusals.ts";
 import { lock, purge, temporarily } from "./undelete.ts";
 import { fixture, type MysqlFixture, objectsOn, onEachEngine, onFastEngine, REFUSED } from "./support.ts";
 
-function shared({ server, provider, proxy, create }: MysqlFixture): SqlFixture {
+export function shared({ server, provider, proxy, create }: MysqlFixture): SqlFixture {
   const { engine, version, port } = server;
   return {
     provider,
@@ -91,39 +90,4 @@ onEachEngine("the users of a lost record are found and shut out", async (f) => {
   await assertRefused(migrator.sql("SELECT 1"), "session ended");
   await f.provider.delete(database.id, CALL);
   assertEquals(await objectsOn(f.server), []);
-});
-
-onEachEngine("the documented dump keeps triggers and routines after a rotation, or fails", async (f) => {
-  const { dir, port } = f.server;
-  const run = async (command: string, { username, password, database }: Credentials) => {
-    const options =
-      `[client]\nhost=127.0.0.1\nport=${port}\nuser=${username}\npassword=${password}\nloose-ssl\n`;
-    await Deno.writeTextFile(`${dir}/.my.cnf`, options);
-    return await runDocumented(command, dir, { HOME: dir, DATABASE: database });
-  };
-  const database = await f.create();
-  using main = await logIn(shared(f), database, MAIN);
-  await main.sql("CREATE TABLE t (n INT)");
-  await main.sql("CREATE TRIGGER doubles BEFORE INSERT ON t FOR EACH ROW SET NEW.n = NEW.n * 2");
-  await main.sql("CREATE PROCEDURE p() INSERT INTO t VALUES (1)");
-  const backup = { ...main, username: "backup" };
-  await using _backup = await temporarily(
-    f,
-    `CREATE USER backup IDENTIFIED BY '${main.password}'; GRANT SELECT, SHOW VIEW, TRIGGER, EVENT ON *.* TO backup`,
-    "DROP USER backup",
-  );
-  const assertComplete = async (credentials: Credentials) => {
-    assert(await run("mysqldump", credentials));
-    using target = await logIn(shared(f), await f.create(), MIGRATOR);
-    assert(await run("sed", target));
-    await target.sql("CALL p()");
-    assertEquals(await target.sql("SELECT n FROM t"), [{ n: 2 }]);
-  };
-  await assertComplete(main);
-  await f.provider.logins!.disable!(database.id, { logins: [MAIN] }, CALL);
-  for (const login of [ALTERNATE, WRITER, READER]) {
-    using client = await logIn(shared(f), database, login);
-    assertEquals(await run("mysqldump", client), false, login.access);
-  }
-  await assertComplete(backup);
 });

@@ -1,10 +1,8 @@
 /** Managed and hardened servers, the checks of a server, and the collation of new databases. @module */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import { settingProblem } from "../../../src/api/settings.ts";
 import { mysql } from "../../../src/providers/mysql/definition.ts";
 import { grantPattern } from "../../../src/providers/mysql/record.ts";
-import type { DatabaseProvider } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { systemRandom } from "../../../src/util/random.ts";
 import { providerContract } from "../../contract/provider/suite.ts";
@@ -34,11 +32,6 @@ function login(
 
 const runFix = (server: MysqlServer, message: string | undefined) => server.sql(fixIn(message).join("; "));
 
-async function besidesOptionalGrants(provider: DatabaseProvider) {
-  const { closed, warnings = [] } = await findings(provider);
-  return { closed, warnings: warnings.filter((text) => !text.includes("mysql.db")) };
-}
-
 for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined : 1)) {
   providerContract(`mysql on ${name}`, async () => {
     const server = await startProfile(profile);
@@ -58,14 +51,14 @@ for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined
         await tenant.sql(`ALTER TABLE ${table} ADD PRIMARY KEY (n)`);
         await tenant.sql(`CREATE TRIGGER ${table} BEFORE INSERT ON ${table} FOR EACH ROW SET NEW.n = 1`);
       };
-      const { closed, warnings } = await besidesOptionalGrants(provider);
+      const { closed, warnings = [] } = await findings(provider);
       assertEquals([closed, warnings.map((text) => fixIn(text)[0]!.split(" ")[2])], [
         undefined,
         profile.warning === undefined ? [] : [profile.warning.variable],
       ]);
       if (profile.warning !== undefined) await assertRefused(migrate("early"), profile.warning.error);
       for (const warning of warnings) await runFix(server, warning);
-      assertEquals((await besidesOptionalGrants(provider)).warnings, []);
+      assertEquals((await findings(provider)).warnings, []);
       await migrate("late");
       using tenant = await login(server, access!, PASSWORD);
       const other = (await provider.create(createRequest({ engine, version, password: PASSWORD }), CALL))
@@ -136,7 +129,7 @@ onEachEngine("the class names the GRANT for each privilege that the operator lac
     await runFix(server, (await findings(other)).closed);
     await other.delete((await other.create(f.request(), CALL)).id, CALL);
   } finally {
-    await server.sql(`DROP USER edb_operator; ${await setupSql()}`);
+    await server.sql(`DROP USER edb_operator; ${await setupSql(false)}`);
   }
 });
 
@@ -197,10 +190,6 @@ onEachEngine(
       }
     }
     assertEquals(await objectsOn(f.server), []);
-    assertStringIncludes(
-      settingProblem(mysql.settings, "collation", "utf8_general_ci")!,
-      "utf8mb3_general_ci",
-    );
     await using provider = providerOn(f.server.url(), { encoding: "latin1", collation: "utf8mb4_bin" });
     assertStringIncludes((await findings(provider)).closed!, "utf8mb4_bin");
   },

@@ -74,7 +74,10 @@ export const PROFILES: Record<string, Profile> = {
 /** Starts a server. `operatorUrl` verifies its certificate. */
 export async function startProfile({ engine, sql, flags = [], section }: Profile) {
   const server = await startMysql(engine, ["--require-secure-transport=ON", ...flags]);
-  await server.sql(`DROP USER edb_operator; CREATE USER master IDENTIFIED BY '${OPERATOR_PASSWORD}'; ${sql}`);
+  // Undo the set-up guide, which does not apply to a managed server.
+  const trusts = flags.includes("--log-bin-trust-function-creators");
+  await server.sql(`DROP USER edb_operator; SET GLOBAL log_bin_trust_function_creators = ${trusts}`);
+  await server.sql(`CREATE USER master IDENTIFIED BY '${OPERATOR_PASSWORD}'; ${sql}`);
   const url = server.url(`sslmode=verify-full&sslrootcert=${server.caFile}`);
   if (section === undefined) return { ...server, operatorUrl: url.replace("edb_operator", "master") };
   const setup = await documentedSql(["MySQL and MariaDB", section], OPERATOR_PASSWORD);

@@ -9,7 +9,7 @@
 // @ts-types="@types/pg"
 import pg from "pg";
 import { leftovers, newServer, OPERATOR, sql, STORE, withStore } from "../postgres/support.ts";
-import { connect, setupSql, startMysql } from "../support/mysql.ts";
+import { connect, startMysql } from "../support/mysql.ts";
 
 /** The keys of a connection Secret that a login needs. */
 export interface Credentials {
@@ -97,7 +97,6 @@ export async function startPostgresServer(): Promise<Server> {
 
 export async function startMariadbServer(): Promise<Server> {
   const server = await startMysql("mariadb");
-  await server.sql(await setupSql(true));
   return {
     engine: "mariadb",
     provider: "mysql",
