@@ -114,7 +114,9 @@ Deno.test("mysql: a login keeps its plugin through rotations and an undelete, un
   const { id } = database;
   const set = async (login = MAIN) =>
     await pluginOf(server, await logins.setPassword(id, { login, password: PASSWORD }, CALL), login);
-  await server.sql(`ALTER USER ${database.access!.username} IDENTIFIED WITH sha256_password`);
+  await server.sql(
+    `ALTER USER ${database.access!.username} IDENTIFIED WITH sha256_password BY '${PASSWORD}'`,
+  );
   assertEquals([await set(), await set(ALTERNATE)], ["sha256_password", "sha256_password"]);
   assertEquals(await set(READER), "caching_sha2_password");
   await undelete.unlock(id, { lock: (await lock(f, database, 60)).lock! }, CALL);
