@@ -374,10 +374,8 @@ export class Users {
   async #pluginOf(user: string): Promise<Plugin> {
     const { plugins } = this.server.info!;
     for (const plugin of plugins.length > 1 ? plugins : []) {
-      const text = `ALTER USER ${
-        account(user)
-      } IDENTIFIED WITH ${plugin} AS 'invalid' RETAIN CURRENT PASSWORD`;
-      const matches = await this.#change(user, text, "otherPlugin")
+      const change = `IDENTIFIED WITH ${plugin} AS 'invalid' RETAIN CURRENT PASSWORD`;
+      const matches = await this.#change(user, `ALTER USER ${account(user)} ${change}`, "otherPlugin")
         .catch((error) => isError(error, "cannotRetain") || Promise.reject(error));
       if (matches) return plugin;
     }
