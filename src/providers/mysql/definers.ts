@@ -35,9 +35,8 @@ export async function refuseOtherDefiners(
   // A running application calls each object as soon as it has the new DEFINER, which must then have its privileges.
   await users.reserve(definer);
   await users.grant(definer);
-  const fix = `Ask an administrator to give its views, routines, triggers and events DEFINER = ${
-    literal(definer)
-  }.`;
+  const clause = `DEFINER = ${literal(definer)}`;
+  const fix = `Ask an administrator to give its views, routines, triggers and events ${clause}.`;
   throw unsafe(`${cause} ${fix} ${PRECAUTIONS}`);
 }
 

@@ -92,9 +92,8 @@ onEachEngine("the documented dump changes no row, and carries every kind of stor
   using target = await logIn(shared(f), await f.create(), MAIN);
   assert(await follow(f, "sed", target));
 
-  const rows = `SELECT t.note, HEX(data), v.note AS viewed, f() FROM t ${
-    hasHistory ? "FOR SYSTEM_TIME ALL" : ""
-  }, v`;
+  const period = hasHistory ? "FOR SYSTEM_TIME ALL" : "";
+  const rows = `SELECT t.note, HEX(data), v.note AS viewed, f() FROM t ${period}, v`;
   assertEquals(await target.sql(rows), await source.sql(rows));
   assertEquals(
     await target.sql(
