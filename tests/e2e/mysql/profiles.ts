@@ -42,8 +42,8 @@ const RDS_MYSQL = {
 export const PROFILES: Record<string, Profile> = {
   "RDS for MariaDB as the master user": RDS_MARIADB,
   "RDS for MySQL as the master user": RDS_MYSQL,
-  "RDS for MariaDB": { ...RDS_MARIADB, section: RDS_SECTION },
-  "RDS and Aurora MySQL": { ...RDS_MYSQL, section: RDS_SECTION },
+  "RDS for MariaDB": { ...RDS_MARIADB, section: RDS_SECTION, otherLogins: ["master"] },
+  "RDS and Aurora MySQL": { ...RDS_MYSQL, section: RDS_SECTION, otherLogins: ["rds_superuser_role"] },
   "Cloud SQL": {
     ...BINARY_LOG,
     engine: "mysql",
@@ -62,6 +62,7 @@ export const PROFILES: Record<string, Profile> = {
     ],
     sql: direct(COMMON) + killer("az_kill"),
     section: "Azure Database for MySQL",
+    otherLogins: ["master"],
     warning: { variable: "sql_generate_invisible_primary_key", error: /^ER_MULTIPLE_PRI_KEY:/ },
   },
   "a password policy": {

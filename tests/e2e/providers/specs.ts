@@ -76,6 +76,8 @@ export const SPEC_TESTS: Tests = {
       });
       await using app = await connect();
       assertEquals(await app?.sql("SELECT n FROM t"), [{ n: 1 }], `${deletionPolicy} after ${alteration}`);
+      // The next test could not drop a read-only database.
+      if (f.spec.engine === "mysql") await app!.sql("ALTER DATABASE READ ONLY = 0");
     }));
   },
 
