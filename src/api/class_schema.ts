@@ -123,7 +123,7 @@ const classSpecSchema = z.object({
     ),
     previousClusters: z.array(z.string().min(1).max(256)).max(64).meta({ "x-kubernetes-list-type": "set" })
       .optional().describe(
-        "IDs of lost clusters that this one replaces. Add an ID only if that cluster no longer exists. Otherwise, this cluster takes databases that are still in use. List a lost cluster even if this one has the same ID. The lost clusters' databases and snapshots return to the namespaces of the same name, and their locked databases are purged. Remove an entry once its databases are back.",
+        "IDs of lost clusters that this one replaces. Add an ID only if that cluster no longer exists. Otherwise, this cluster takes databases that are still in use. List a lost cluster even if this one has the same ID. The lost clusters' databases and snapshots return to the namespaces of the same name, and their locked databases are purged. Remove an entry once its databases are back or, if that cluster took backups, when you remove its folder from the bucket.",
       ),
   }).optional().describe(
     "Lets a re-created namespace, or a cluster that replaces a lost one, get the earlier databases back.",

@@ -22,6 +22,7 @@ const MOVE_STEPS = "tests/e2e/transfers/move_test.ts";
 const ROW_SECURITY = "tests/e2e/transfers/row_security_test.ts";
 const PLANS = "tests/simulation/transfers_test.ts";
 const BACKUP_PLANS = "tests/simulation/backups_test.ts";
+const DISASTERS = "tests/simulation/disasters_test.ts";
 const BACKUP_TENANCY = "tests/scenarios/backups/tenancy_test.ts";
 const EMPTY_BACKUPS = "tests/scenarios/backups/empty_test.ts";
 const TRIALS = "tests/scenarios/backups/trials_test.ts";
@@ -882,13 +883,38 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "recover passes over an unreadable backup": {
     file: "src/resource/queries/recovery_point.ts",
-    edit: ["unreadable !== undefined", "false"],
+    edit: ["closedAfter(ctx, keys, newest) ??", ""],
     test: [RECOVER, "is unreadable"],
   },
   "recover takes the backup of a database that was created again": {
     file: "src/resource/queries/recovery_point.ts",
-    edit: ["manifest?.database.isRecreated", "false"],
+    edit: ["backup.database.isRecreated", "false"],
     test: [RECOVER, "created again"],
+  },
+  "recover passes over an unlisted cluster's backup": {
+    file: "src/resource/queries/recovery_point.ts",
+    edit: ["later.length === 0", "true"],
+    test: [DISASTERS, "Git lacks"],
+  },
+  "a copy from a backup ends the report of missing data": {
+    file: "src/actor/operations/skips.ts",
+    edit: [
+      'if (backup === undefined || kind === "Copy") return {};',
+      `if (backup === undefined) return {};
+      const [looked] = await env.backups.use(object, signal, (all) => all.withBackup("default", backup));
+      if (kind === "Copy") await env.backups.dismiss(looked!, "Restored", tenantIn(target), signal);`,
+    ],
+    test: [DISASTERS, "someone looks"],
+  },
+  "a previous cluster's backups are open to whoever gets the namespace's name": {
+    file: "src/resource/model/backups.ts",
+    edit: ["heirTags === undefined ||", "true ||"],
+    test: [BACKUP_TENANCY, "stay with the tenant"],
+  },
+  "a failing server counts as having lost its database": {
+    file: "src/resource/queries/loss.ts",
+    edit: [" && !problem", ""],
+    test: [RECOVER, "seems to lack"],
   },
   "recover takes old data while the backups are unknown": {
     file: "src/resource/queries/recovery_point.ts",

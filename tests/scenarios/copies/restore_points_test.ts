@@ -410,3 +410,14 @@ pointsTest(
     await world.reaches("orders", "Ready", "False/DatabaseExists");
   },
 );
+
+Deno.test("a move says that a deletion can end the old database's window early, and it does", () =>
+  inWorld({ undelete: true, provisionMs: 100, modifyMs: 100 }, async (world) => {
+    const rig = await setUp(world);
+    const old = rig.id();
+    assertStringIncludes(await runPlugin(world, move, "orders --yes"), "If you delete the resource");
+    rig.edit({ recoveryWindow: "1h" });
+    await world.delete("orders");
+    await world.run(2 * HOUR);
+    assertEquals(world.database(old), undefined);
+  }));

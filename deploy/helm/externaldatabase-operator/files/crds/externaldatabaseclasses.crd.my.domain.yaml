@@ -384,7 +384,7 @@ spec:
                         - UID
                         - Name
                     previousClusters:
-                      description: IDs of lost clusters that this one replaces. Add an ID only if that cluster no longer exists. Otherwise, this cluster takes databases that are still in use. List a lost cluster even if this one has the same ID. The lost clusters' databases and snapshots return to the namespaces of the same name, and their locked databases are purged. Remove an entry once its databases are back.
+                      description: IDs of lost clusters that this one replaces. Add an ID only if that cluster no longer exists. Otherwise, this cluster takes databases that are still in use. List a lost cluster even if this one has the same ID. The lost clusters' databases and snapshots return to the namespaces of the same name, and their locked databases are purged. Remove an entry once its databases are back or, if that cluster took backups, when you remove its folder from the bucket.
                       maxItems: 64
                       type: array
                       items:
