@@ -156,6 +156,9 @@ export const TAG = {
   userTags: "db.my.domain/user-tags",
 } as const;
 
+/** With the value `true`, this label lets `passwordSecretRef` name a Secret. */
+export const PASSWORD_LABEL = "db.my.domain/password";
+
 /** Label on a connection Secret that holds the UID of its resource. */
 export const SECRET_OWNER_LABEL = "db.my.domain/uid";
 

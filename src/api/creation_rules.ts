@@ -122,6 +122,18 @@ export const CREATION_RULES: readonly CreationRule[] = [{
   message:
     "spec.rotation.overlap changes the username with each rotation, so it cannot be combined with spec.username or spec.users[].username. Remove one of them",
 }, {
+  field: "rotation",
+  anyOf: [
+    "!has(self.spec.rotation)",
+    "!has(self.spec.passwordSecretRef) && " +
+    "(!has(self.spec.users) || self.spec.users.all(a, !has(a.passwordSecretRef)))",
+  ],
+  holds: ({ rotation, passwordSecretRef, users = [] }) =>
+    rotation === undefined ||
+    (passwordSecretRef === undefined && users.every((each) => !each.passwordSecretRef)),
+  message:
+    "spec.rotation generates passwords, so it cannot be combined with spec.passwordSecretRef or spec.users[].passwordSecretRef. Remove one of them",
+}, {
   field: "connectionSecretRef",
   anyOf: ["!has(self.spec.connectionSecretRef)", `size(${MAIN_SECRET}) <= 253`],
   message: "spec.connectionSecretRef.name is required, because the default name would exceed 253 characters",

@@ -36,6 +36,12 @@ export const LABEL_VALUE = matching(
   "a label value must have up to 63 letters, digits, hyphens, underscores and dots, and start and end with a letter or digit, such as team-a",
 );
 
+/** A key in a Secret's data. */
+export const SECRET_KEY = matching(
+  /^[\w.-]{1,253}$/,
+  "a key must have up to 253 letters, digits, hyphens, underscores and dots, such as DATABASE_URL",
+);
+
 /** The name of a database engine. */
 export const ENGINE = matching(
   /^[A-Za-z][A-Za-z0-9-]*$/,

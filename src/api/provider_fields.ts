@@ -14,6 +14,7 @@ export const PROVIDER_FIELDS = [
   "username",
   "extensions",
   "users",
+  "passwordSecretRef",
   "rotation",
   "rotation.overlap",
   "tags",

@@ -9,9 +9,10 @@
  */
 import * as z from "zod";
 import { diskFullSchema, recoveryBlockSchema, scheduledFailureSchema } from "./backup_schema.ts";
+import { PASSWORD_LABEL } from "./constants.ts";
 import { restoreFromSchema } from "./copy.ts";
 import { durationSchema, intervalSchema, POLL_INTERVAL } from "./duration_schema.ts";
-import { DATABASE_NAME, ENGINE, ENGINE_VERSION, OBJECT_NAME, OPTIONAL_NAME } from "./formats.ts";
+import { DATABASE_NAME, ENGINE, ENGINE_VERSION, OBJECT_NAME, OPTIONAL_NAME, SECRET_KEY } from "./formats.ts";
 import { restorePointsSchema } from "./point_schema.ts";
 import { mapList, text } from "./rules.ts";
 import { annotationsSchema, extraKeysSchema, labelsSchema } from "./secret_template.ts";
@@ -47,6 +48,16 @@ function secretRefSchema(suffix: string) {
   });
 }
 
+const passwordSecretRefSchema = z.object({
+  name: text(253, OBJECT_NAME).describe(
+    `Name of the Secret, in the resource's namespace. It must have the label ${PASSWORD_LABEL}: "true".`,
+  ),
+  key: text(253, SECRET_KEY).optional()
+    .describe(
+      "Key that holds the password, which has 1 to 255 printable ASCII characters. Default: password.",
+    ),
+});
+
 const userSchema = z.object({
   name: text(30, USER_NAME)
     .describe("Unique name of the user in this resource."),
@@ -60,6 +71,8 @@ const userSchema = z.object({
   ),
   secretRef: secretRefSchema("a hyphen and the user's name").optional()
     .describe("Options for the user's Secret, which has the same keys as the connection Secret."),
+  passwordSecretRef: passwordSecretRefSchema.optional()
+    .describe("Takes the user's password from a Secret of yours, as spec.passwordSecretRef does."),
 });
 
 /** An entry of `spec.users`. */
@@ -147,6 +160,10 @@ export const specSchema = z.object({
   connectionSecretRef: secretRefSchema("-connection").optional()
     .describe(
       "Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri, and where they apply, jdbc-uri, direct-uri, owner, sslmode and ca.crt. The postgres, mysql and aws-rds providers create the Secret even if this field is unset.",
+    ),
+  passwordSecretRef: passwordSecretRefSchema.optional()
+    .describe(
+      "Takes the main user's password from a Secret of yours, instead of generating one. A new value there is a rotation. The operator never writes that Secret. It cannot be combined with rotation. Only for the postgres and mysql providers.",
     ),
   users: z.array(userSchema).max(MAX_USERS).meta(mapList("name")).optional()
     .describe(

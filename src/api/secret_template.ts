@@ -5,7 +5,7 @@
  */
 import * as z from "zod";
 import { MANAGED_BY } from "./constants.ts";
-import { LABEL_KEY, LABEL_VALUE } from "./formats.ts";
+import { LABEL_KEY, LABEL_VALUE, SECRET_KEY } from "./formats.ts";
 import { matching, notMatching, stringMap, text } from "./rules.ts";
 
 /**
@@ -76,10 +76,7 @@ export const annotationsSchema = stringMap({
 export const extraKeysSchema = stringMap({
   maxEntries: MAX_ENTRIES,
   keys: [
-    matching(
-      /^[\w.-]{1,253}$/,
-      "a key must have up to 253 letters, digits, hyphens, underscores and dots, such as DATABASE_URL",
-    ),
+    SECRET_KEY,
     notMatching(/^\.$|^\.\./, "a key must not be a dot or start with two dots"),
     notMatching(
       oneOf(RESERVED_KEYS),

@@ -34,6 +34,7 @@ export function fencedSecrets(secrets: Secrets, fence: (() => void) | undefined)
     get: (key, options) => secrets.get(key, options),
     list: (request) => secrets.list(request),
     watch: (request) => secrets.watch(request),
+    passwordSources: secrets.passwordSources,
     create: (secret, options) => fenced(fence, () => secrets.create(secret, options)),
     patch: (key, operations, options) => fenced(fence, () => secrets.patch(key, operations, options)),
     delete: (key, uid, options) => fenced(fence, () => secrets.delete(key, uid, options)),

@@ -15,6 +15,7 @@ import type { Cluster } from "../kube/port.ts";
 import { Reflector } from "../kube/reflector/reflector.ts";
 import { RewindGuard } from "../kube/reflector/rewind.ts";
 import type { Database, DatabaseProvider } from "../providers/provider.ts";
+import { passwordSourceNames } from "../resource/model/users.ts";
 import { consistentAt } from "../resource/queries/deadlines.ts";
 import { DEFAULT_POLL_INTERVAL, type View } from "../resource/view.ts";
 import { noTracing } from "../telemetry/tracing.ts";
@@ -24,6 +25,7 @@ import { aborted, pause } from "../util/wait.ts";
 import { ClassRegistry } from "./classes/registry.ts";
 import type { OperatorDeps } from "./deps.ts";
 import { fencedCluster } from "./fenced_cluster.ts";
+import { PasswordInformer } from "./password_informer.ts";
 import { SecretInformer } from "./secret_informer.ts";
 import { Supervisor } from "./supervisor.ts";
 import { WaitingResources } from "./waiting/waiting_resources.ts";
@@ -49,6 +51,7 @@ export class Operator implements OperatorParts {
   readonly waiting: WaitingResources;
   readonly supervisor: Supervisor;
   readonly secretInformer: SecretInformer;
+  readonly passwordInformer: PasswordInformer;
   readonly reflector: Reflector;
   /** The error message, if the cluster ID could not be read. */
   identityError: string | undefined;
@@ -68,6 +71,7 @@ export class Operator implements OperatorParts {
     this.waiting = new WaitingResources(clock);
     this.supervisor = this.#createSupervisor();
     this.secretInformer = this.#createSecretInformer();
+    this.passwordInformer = this.#createPasswordInformer();
     this.reflector = this.#createReflector();
   }
 
@@ -121,6 +125,7 @@ export class Operator implements OperatorParts {
       ...(this.shorthand ? [this.shorthand.run(running)] : []),
       this.reflector.run(running),
       this.secretInformer.run(running),
+      this.passwordInformer.run(running),
       this.classes.run(running),
       this.supervisor.sweep(running),
     ];
@@ -239,6 +244,18 @@ export class Operator implements OperatorParts {
     });
   }
 
+  #createPasswordInformer(): PasswordInformer {
+    const { deps: { reflector, secrets, namespaces }, term: { rewinds }, supervisor } = this;
+    return new PasswordInformer({
+      ...reflector,
+      ...this.#services,
+      secrets: secrets.passwordSources,
+      rewinds,
+      namespaces,
+      onChange: (secret) => supervisor.onPasswordSourceChanged(secret),
+    });
+  }
+
   #createReflector(): Reflector {
     const { deps: { reflector, namespaces, log }, term: { rewinds }, cluster, supervisor } = this;
     return new Reflector({
@@ -251,6 +268,7 @@ export class Operator implements OperatorParts {
       handler: {
         onUpsert: (object) => {
           if (usesSecret(object)) this.secretInformer.enable();
+          if (passwordSourceNames(object).length > 0) this.passwordInformer.enable();
           supervisor.onUpsert(object);
         },
         onGone: (object) => supervisor.onGone(object),

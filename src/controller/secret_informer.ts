@@ -7,9 +7,10 @@
 import type { ExternalDatabase } from "../api/schema.ts";
 import { ownerUid, summarizeSecret } from "../actor/connection_secret/secret.ts";
 import type { ObservedSecret, OwnSecret } from "../resource/model/connection_secret.ts";
-import type { Source, Watched, WatchEvent } from "../kube/port.ts";
+import type { Watched } from "../kube/port.ts";
 import { Reflector } from "../kube/reflector/reflector.ts";
 import type { Secrets, StoredSecret } from "../kube/secrets_port.ts";
+import { summarized } from "../kube/summarized_source.ts";
 import { aborted } from "../util/wait.ts";
 import type { SecretEvent } from "../resource/stores/secret_store.ts";
 import type { ReflectorOptions } from "../kube/reflector/options.ts";
@@ -50,7 +51,7 @@ export class SecretInformer {
     const { secrets, onChange, onListed, ...rest } = options;
     this.#reflector = new Reflector<Summary>({
       ...rest,
-      cluster: summaries(secrets),
+      cluster: summarized(secrets, summaryOf),
       description: "connection Secrets",
       handler: {
         onUpsert: ({ metadata: { namespace, uid }, spec: { owner, seen } }) => {
@@ -107,35 +108,6 @@ export class SecretInformer {
 
 function keyOf({ namespace, uid }: SecretOwner): string {
   return `${namespace}/${uid}`;
-}
-
-/** Wraps a Secrets client so that it returns summaries, which contain no passwords. */
-function summaries(secrets: Secrets): Source<Summary> {
-  return {
-    get: async (key, options) => summaryOf(await secrets.get(key, options)),
-    list: async (request) => {
-      const { items, ...page } = await secrets.list(request);
-      return { ...page, items: items.map(summaryOf) };
-    },
-    watch: (request) => summarizeEvents(secrets.watch(request)),
-  };
-}
-
-/**
- * Maps watch events to summaries. An async generator would not work, because it cannot be closed while it
- * awaits an event.
- */
-function summarizeEvents(
-  events: AsyncIterable<WatchEvent<StoredSecret>>,
-): AsyncIterable<WatchEvent<Summary>> {
-  return {
-    [Symbol.asyncIterator]() {
-      const inner = events[Symbol.asyncIterator]();
-      const summarize = (event: WatchEvent<StoredSecret>): WatchEvent<Summary> =>
-        event.type === "BOOKMARK" ? event : { ...event, object: summaryOf(event.object) };
-      return { next: () => inner.next().then((next) => next.done ? next : { value: summarize(next.value) }) };
-    },
-  };
 }
 
 function summaryOf(secret: StoredSecret): Summary {

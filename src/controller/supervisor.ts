@@ -6,13 +6,14 @@
  */
 import { LRUCache } from "lru-cache";
 import type { Cluster } from "../kube/port.ts";
-import type { ExternalDatabase } from "../api/schema.ts";
+import type { ExternalDatabase, ObjectKey } from "../api/schema.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import { messageOf } from "../util/text.ts";
 import { pause, sleep } from "../util/wait.ts";
 import type { ProviderError } from "../providers/provider.ts";
 import type { ObservedSecret } from "../resource/model/connection_secret.ts";
+import { passwordSourceNames } from "../resource/model/users.ts";
 import type { ClassRegistry } from "./classes/registry.ts";
 import { notifySecretsListed } from "./secret_list.ts";
 import { isExpected } from "../account/circuit_breaker.ts";
@@ -214,6 +215,16 @@ export class Supervisor {
     if (runner?.object.metadata.namespace !== namespace) return;
     runner.stores.putSecretEvent(event);
     runner.resync();
+  }
+
+  /** Wakes the resources whose `passwordSecretRef` names this Secret. */
+  onPasswordSourceChanged({ namespace, name }: ObjectKey): void {
+    for (const runner of this.#runners.values()) {
+      const { object } = runner;
+      if (object.metadata.namespace === namespace && passwordSourceNames(object).includes(name)) {
+        runner.resync();
+      }
+    }
   }
 
   /**

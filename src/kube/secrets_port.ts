@@ -43,6 +43,8 @@ export interface NewSecret {
  * never include Secret data. Lists and watches return only Secrets labeled as managed by this operator.
  */
 export interface Secrets extends Source<StoredSecret> {
+  /** Lists and watches the Secrets that are labeled for use in `passwordSecretRef`. */
+  readonly passwordSources: Source<StoredSecret>;
   /** Creates a Secret. Rejects with `conflict` if the name is taken. */
   create(secret: NewSecret, options: RequestOptions): Promise<StoredSecret>;
   /** Applies a JSON patch. The patch must test `/metadata/uid` and `/metadata/resourceVersion`. */

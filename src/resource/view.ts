@@ -181,6 +181,11 @@ export interface View {
   readonly secrets?: readonly ObservedSecret[] | undefined;
   /** The Secret informer has synced, so a Secret that is not cached does not exist. */
   readonly secretsListed?: boolean | undefined;
+  /** The watch of the Secrets that `passwordSecretRef` may name. */
+  readonly passwordSources?: {
+    readonly listed: boolean;
+    versionOf(namespace: string, name: string): string | undefined;
+  };
   /** Returns the turns that other resources hold, or that have been handed to them. */
   readonly takenTurns?: (() => readonly Turn[]) | undefined;
   /** Returns whether a server of any class was last seen to have the live database with this key in the bucket. */

@@ -125,6 +125,7 @@ export const REASONS = {
   NotAllowed: ["Ready", "Synced"],
   SecretPending: ["Ready", "Synced"],
   SecretConflict: ["Ready", "Synced"],
+  PasswordUnavailable: ["Ready", "Synced"],
   PasswordManaged: ["Ready", "Synced"],
   CrdOutdated: ["Ready", "Synced"],
   ActorFailed: ["Ready", "Synced"],

@@ -14,6 +14,7 @@ import { type Context, forSecret, type Host, type SecretReader } from "../resour
 import { DUE_AT } from "../resource/queries/secret_operations.ts";
 import { operationActor } from "./operation_actor.ts";
 import { isPublicationUnrecorded, rotationDueAt } from "../resource/queries/connection_secret.ts";
+import { sourceDueAt } from "../resource/queries/password_source.ts";
 import { SECRET_OPERATIONS, type SecretOperation } from "../resource/vocabulary.ts";
 
 interface SecretTask {
@@ -74,6 +75,8 @@ export const secretMachine = setup({
      * has ended.
      */
     isRotationDue: isDue("writeSecret", (ctx) => ctx.view.now >= rotationDueAt(ctx)),
+    /** The Secret in the user's passwordSecretRef may have changed since it was last read. */
+    hasSourceChanged: isDue("writeSecret", (ctx) => ctx.view.now >= sourceDueAt(ctx)),
     /**
      * The Secret does not record when its password was published, and the rotation interval or overlap needs
      * that time.
@@ -98,6 +101,7 @@ export const secretMachine = setup({
         { guard: "isUserRevoked", target: "revoking" },
         { guard: "isLoginExpired", target: "disablingLogin" },
         { guard: "isRotationDue", target: "rotating" },
+        { guard: "hasSourceChanged", target: "rotating" },
         { guard: "isSecretOutdated", target: "writing" },
         { guard: "isPasswordUnapplied", target: "settingPassword" },
         { target: "done" },
@@ -105,7 +109,7 @@ export const secretMachine = setup({
     },
     rotating: {
       description:
-        "Stores a new password in a separate Secret. With spec.rotation.overlap, it is for the user's other login.",
+        "Stores a new password in a separate Secret: a random one, or a changed value of passwordSecretRef. With spec.rotation.overlap, it is for the user's other login.",
       tags: "mutating",
       invoke: {
         ...run("writeSecret"),

@@ -1,5 +1,6 @@
 /**
- * Generates passwords and password revision IDs from an injectable source of random bytes.
+ * Generates passwords and password revision IDs from an injectable source of random bytes, and checks chosen
+ * passwords.
  *
  * @module
  */
@@ -26,6 +27,17 @@ const REVISION_LENGTH = 12;
 export function newPassword(entropy: Entropy, engine = ""): string {
   return text(entropy, /oracle/i.test(engine) ? ORACLE_PASSWORD_LENGTH : PASSWORD_LENGTH);
 }
+
+/**
+ * Returns true if the password has only printable ASCII characters. Clients differ in how they normalize
+ * other characters (SASLprep), so such a password might not work in every client.
+ */
+export function isUsablePassword(password: string): boolean {
+  return /^[\x20-\x7e]{1,255}$/.test(password);
+}
+
+/** The error message for a password that {@linkcode isUsablePassword} rejects. */
+export const UNUSABLE_PASSWORD = "the password must be 1 to 255 printable ASCII characters";
 
 /** Returns a random ID that identifies a password without revealing it. */
 export function newRevision(entropy: Entropy): string {

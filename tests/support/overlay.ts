@@ -27,3 +27,14 @@ export function withFields(
 ): DatabaseProvider {
   return showing(inner, (database) => ({ ...database, ...fields.get(database.id) }));
 }
+
+/** Returns a provider that accepts `passwordSecretRef`, as those for database servers do. */
+export function takingChosenPasswords(inner: DatabaseProvider): DatabaseProvider {
+  return {
+    ...inner,
+    info: async (call) => {
+      const info = await inner.info(call);
+      return { ...info, fields: [...info.fields ?? [], "passwordSecretRef"] };
+    },
+  };
+}

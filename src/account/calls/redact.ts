@@ -5,9 +5,17 @@
  */
 import { ProviderError } from "../../providers/provider.ts";
 
+/**
+ * A shorter password was chosen by a tenant, and can be an ordinary word of the message, which a placeholder would
+ * reveal. Only database servers take those, and they get only a hash.
+ */
+const MIN_LENGTH = 16;
+
 /** Returns the error with the password replaced by a placeholder. */
-export function redactPassword(error: unknown, password: string | undefined): unknown {
-  if (!(error instanceof Error) || password === undefined || !error.message.includes(password)) return error;
+export function redactPassword(error: unknown, password = ""): unknown {
+  if (!(error instanceof Error) || password.length < MIN_LENGTH || !error.message.includes(password)) {
+    return error;
+  }
   const message = error.message.replaceAll(password, "[password]");
   if (!(error instanceof ProviderError)) return new Error(message);
   const { code, retryAfterMs, retryByField } = error;

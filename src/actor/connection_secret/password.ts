@@ -21,7 +21,13 @@ import { causeThen } from "../../resource/conditions/provider_failure.ts";
 import { type Context, forSecret } from "../../resource/context.ts";
 import { planConnections } from "../../resource/model/connections.ts";
 import { desiredSpec, isManaged } from "../../resource/model/spec.ts";
-import { bindingOf, loginOf, pendingSecretName, secretName } from "../../resource/model/users.ts";
+import {
+  bindingOf,
+  loginOf,
+  passwordSourceOf,
+  pendingSecretName,
+  secretName,
+} from "../../resource/model/users.ts";
 import {
   desiredRevision,
   enabledLogin,
@@ -246,20 +252,26 @@ function emitPasswordRotated(
   const before = bindingOf(object, secret.user);
   if (before?.id !== id || before.revision === revision) return;
   const { observed } = secret.published;
+  const source = passwordSourceOf(object, secret.user);
+  const chosen = source && `the password in Secret ${quote(source.name)}`;
   if (observed?.kind !== "ours" || observed.revision === undefined) {
+    const effect = chosen === undefined
+      ? "a new one. The previous password no longer works. Restart the applications that use the Secret."
+      : `${chosen} again. If that has leaked, it works until you change it there.`;
     return emit(env, object, {
       type: "Warning",
       reason: "PasswordReset",
       action: "Bind",
-      note:
-        `Connection Secret ${quote(before.name)} was deleted or lost its password, so the operator set a ` +
-        "new one. The previous password no longer works. Restart the applications that use the Secret.",
+      note: `Connection Secret ${
+        quote(before.name)
+      } was deleted or lost its password, so the operator set ${effect}`,
     });
   }
+  const change = chosen === undefined ? "Rotated the password of" : `Applied ${chosen} to`;
   emit(env, object, {
     type: "Normal",
     reason: "PasswordRotated",
     action: "Bind",
-    note: `Rotated the password of database ${quote(id)} for connection Secret ${quote(before.name)}.`,
+    note: `${change} database ${quote(id)} for connection Secret ${quote(before.name)}.`,
   });
 }

@@ -39,7 +39,10 @@ export function jdbcUriOf(facts: ConnectionDetails, password: string): string | 
   const { type, jdbcScheme = type, username: user, sslmode = "" } = facts;
   if (!isComplete(facts) || (type !== "postgresql" && type !== "mysql")) return undefined;
   const tls = JDBC_TLS[jdbcScheme]?.[sslmode] ?? libpqTls(facts);
-  return `jdbc:${jdbcScheme}://${location(facts)}${query({ user, password, ...tls })}`;
+  const address = `jdbc:${jdbcScheme}://${location(facts)}`;
+  if (jdbcScheme !== "mariadb") return address + query({ user, password, ...tls });
+  // MariaDB's driver decodes nothing, so its URL cannot hold a password with an ampersand.
+  return address + query({ user, password: password.includes("&") ? undefined : password, ...tls }, String);
 }
 
 function libpqTls({ type, sslmode }: ConnectionDetails): Parameters {
@@ -52,9 +55,9 @@ function location({ host = "", port, database = "" }: ConnectionDetails): string
   return `${host.includes(":") ? `[${host}]` : host}:${port}/${percentEncoded(database)}`;
 }
 
-function query(parameters: Parameters): string {
+function query(parameters: Parameters, encode = percentEncoded): string {
   const pairs = Object.entries(parameters).flatMap(([name, value]) =>
-    value === undefined ? [] : `${name}=${percentEncoded(value)}`
+    value === undefined ? [] : `${name}=${encode(value)}`
   );
   return pairs.length === 0 ? "" : `?${pairs.join("&")}`;
 }

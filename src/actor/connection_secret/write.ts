@@ -12,7 +12,12 @@ import { type Context, forSecret } from "../../resource/context.ts";
 import { isComplete } from "../../resource/model/connection_secret.ts";
 import { wasTakenOver } from "../../resource/model/policies.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
-import { needsPublicationTime, nextRecord, nextRotation } from "../../resource/model/rotation.ts";
+import {
+  isRotationRequested,
+  needsPublicationTime,
+  nextRecord,
+  nextRotation,
+} from "../../resource/model/rotation.ts";
 import {
   bindingOf,
   loginOf,
@@ -43,6 +48,7 @@ import { archive, ownSecrets, removeSecret } from "./archive.ts";
 import { ignoreNotFound, SecretClient } from "./client.ts";
 import { storedExtrasVersion } from "./extras.ts";
 import { refusalOf } from "./password.ts";
+import { type ChosenPassword, readChosenPassword } from "./password_source.ts";
 import {
   ARCHIVED,
   copyOf,
@@ -65,6 +71,9 @@ import {
 interface SecretWrite extends OperationRun {
   readonly client: SecretClient;
 }
+
+/** The password in the connection Secret, and the one that is to follow it. */
+type Passwords = Record<"published" | "pending", Password | undefined>;
 
 /** Creates, updates or deletes a user's Secrets to match the resource. */
 export async function writeSecret(run: OperationRun): Promise<void> {
@@ -114,7 +123,8 @@ async function write(
   const usable = held !== undefined && await mayUse(context, held, true) ? held : undefined;
 
   const source = await findSource(context, existing, former, previousName);
-  const { published, pending } = advance(context, source && credentialsOf(source), usable);
+  const chosen = await readChosenPassword(context, context.client);
+  const { published, pending } = advance(context, source && credentialsOf(source), usable, chosen);
   const purpose = { user, access, providerId: object.status?.providerId };
   // Announce a new password in the connection Secret before storing it. This also shows that the Secret can be
   // written, so that the password is not applied if it could never be published.
@@ -139,6 +149,7 @@ async function write(
   store.pending.put(summarizeOwn(stored, object, user, true), view.now);
   const isRewritten = published !== undefined && isComplete(desiredDetails(ctx, published));
   requireUnaltered(ctx, isRewritten ? secret : undefined, stored);
+  store.putSourceRead(chosen?.read);
   return [published, pending];
 }
 
@@ -318,13 +329,15 @@ async function findKept({ client, ctx }: SecretWrite): Promise<StoredSecret | un
 /**
  * Returns the passwords to store, moving a rotation forward. The pending password in `held` is published once
  * the provider has applied it, and a later call stores when that happened. Generates a pending password if
- * there is no password or a rotation is due.
+ * there is no password or a rotation is due, unless the tenant has `chosen` to provide it.
  */
 function advance(
-  { env: { clock, entropy }, ctx }: SecretWrite,
+  context: SecretWrite,
   { password: published, next }: Partial<Credentials> = {},
   held: StoredSecret | undefined,
-): Record<"published" | "pending", Password | undefined> {
+  chosen: ChosenPassword | undefined,
+): Passwords {
+  const { env: { clock, entropy }, ctx } = context;
   const { object } = ctx;
   const now = clock.now();
   let pending = held && passwordOf(held);
@@ -333,12 +346,14 @@ function advance(
     ? pending?.revision === next
     : held && isReusable(ctx, summarizeSecret(held), isOwn(object, held));
   if (!counts) pending = undefined;
+  const isPendingLost = next !== undefined && pending === undefined;
   if (pending !== undefined && isPublishable(ctx, pending)) {
     // Deleting a Secret revokes its password, so the previous login then gets no overlap.
     [published, pending] = [{ ...pending, overlap: published && pending.overlap }, undefined];
   } else if (published !== undefined && needsPublicationTime(object, published)) {
     published = { ...published, publishedAt: new Date(now).toISOString() };
   }
+  if (chosen !== undefined) return followSource(context, { published, pending }, chosen, isPendingLost);
   if (published === undefined || now >= nextRotation(object, withoutEndedOverlap(ctx, published))) {
     pending ??= {
       password: newPassword(entropy, desiredDetails(ctx).type),
@@ -347,6 +362,36 @@ function advance(
     };
   }
   return { published, pending };
+}
+
+/**
+ * Makes the value of `passwordSecretRef` the pending password, unless it is published. An invalid source changes no
+ * password.
+ */
+function followSource(
+  { env, ctx: { object } }: SecretWrite,
+  { published, pending }: Passwords,
+  { value, read: { source } }: ChosenPassword,
+  isPendingLost: boolean,
+): Passwords {
+  // A request counts as handled, so that it does not take effect when the field is removed.
+  const record = nextRecord(object, published);
+  if (published !== undefined && isRotationRequested(object, published)) {
+    published = { ...published, rotation: record.rotation };
+    emit(env, object, {
+      type: "Warning",
+      reason: "RotationRefused",
+      action: "Bind",
+      note: `The password in ${source.field} was not rotated. Change it in Secret ${quote(source.name)}.`,
+    });
+  }
+  // The server may already have a pending password. Even the published one must then be set again.
+  const latest = pending ?? published;
+  const password = value ?? latest?.password;
+  if (password === undefined || (password === latest?.password && !isPendingLost)) {
+    return { published, pending };
+  }
+  return { published, pending: { password, revision: newRevision(env.entropy), ...record } };
 }
 
 /** Returns whether a Secret holds a password that is not among those that are `kept`. */
@@ -374,7 +419,7 @@ function immutable(ctx: Context, secret: StoredSecret): OperationError {
   if (!isOwn(ctx.object, secret)) return conflict(ctx, secret);
   return new OperationError(
     "taken",
-    `Secret ${quote(secret.metadata.name)} needs an update but is immutable. Delete it to get a new Secret ` +
-      `and password, or choose another name in ${secretField(ctx.object, ctx.secret.user)}.name`,
+    `Secret ${quote(secret.metadata.name)} needs an update but is immutable. Delete it to get a new ` +
+      `Secret, or choose another name in ${secretField(ctx.object, ctx.secret.user)}.name`,
   );
 }

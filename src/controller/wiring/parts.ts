@@ -8,6 +8,7 @@ import type { Cluster } from "../../kube/port.ts";
 import type { Reflector } from "../../kube/reflector/reflector.ts";
 import type { ClassRegistry } from "../classes/registry.ts";
 import type { OperatorDeps } from "../deps.ts";
+import type { PasswordInformer } from "../password_informer.ts";
 import type { SecretInformer } from "../secret_informer.ts";
 import type { Supervisor } from "../supervisor.ts";
 import type { WaitingResources } from "../waiting/waiting_resources.ts";
@@ -29,6 +30,7 @@ export interface OperatorParts {
   readonly waiting: WaitingResources;
   readonly supervisor: Supervisor;
   readonly secretInformer: SecretInformer;
+  readonly passwordInformer: PasswordInformer;
   readonly reflector: Reflector;
 }
 

@@ -52,6 +52,7 @@ export class Views {
       awaitedClass,
       secrets: object === undefined ? [] : secretInformer.of(object.metadata),
       secretsListed: secretInformer.listed,
+      passwordSources: this.parts.passwordInformer,
       class: object === undefined ? { name: account.name } : classes.view(object),
       classesWithEngine: object && (() => this.#classesWithEngine(object, others)),
       takenTurns: () => this.parts.waiting.turns.taken(uid),

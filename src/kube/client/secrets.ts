@@ -4,40 +4,45 @@
  * @module
  */
 import { CoreV1Api } from "@kubernetes/client-node";
-import { MANAGED_BY, OPERATOR_NAME } from "../../api/constants.ts";
+import { MANAGED_BY, OPERATOR_NAME, PASSWORD_LABEL } from "../../api/constants.ts";
 import type { ObjectKey } from "../../api/schema.ts";
 import { source, toMetadata } from "./source.ts";
 import { apiConfiguration, JSON_PATCH, send, type Via } from "./request.ts";
+import type { Source } from "../port.ts";
 import type { Secrets, StoredSecret } from "../secrets_port.ts";
 import type { Call, Transport } from "../transport/transport.ts";
-
-const SELECTOR = `${MANAGED_BY}=${OPERATOR_NAME}`;
 
 /** Creates a client for connection Secrets. */
 export function createSecrets(transport: Transport): Secrets {
   const core = new CoreV1Api(apiConfiguration(transport));
-  const within = (namespace: string | undefined) =>
+  const within = (namespace: string | undefined, labelSelector: string) =>
     source<StoredSecret>(transport, {
       description: "Secrets",
       path: namespace === undefined
         ? "/api/v1/secrets"
         : `/api/v1/namespaces/${encodeURIComponent(namespace)}/secrets`,
-      query: { labelSelector: SELECTOR },
+      query: { labelSelector },
       decode: toSecret,
       get: (key, options) => core.readNamespacedSecret(key, options),
       list: (page, options) =>
         namespace === undefined
-          ? core.listSecretForAllNamespaces({ ...page, labelSelector: SELECTOR }, options)
-          : core.listNamespacedSecret({ ...page, namespace, labelSelector: SELECTOR }, options),
+          ? core.listSecretForAllNamespaces({ ...page, labelSelector }, options)
+          : core.listNamespacedSecret({ ...page, namespace, labelSelector }, options),
     });
-  const everywhere = within(undefined);
+  const selected = (selector: string): Source<StoredSecret> => {
+    const everywhere = within(undefined, selector);
+    return {
+      get: (key, options) => everywhere.get({ namespace: key.namespace, name: key.name }, options),
+      list: (request) => within(request.namespace, selector).list(request),
+      watch: (request) => within(request.namespace, selector).watch(request),
+    };
+  };
   const callOf = (verb: string, doing: string, key: ObjectKey, signal: AbortSignal): Call => {
     return { verb, action: `${doing} the Secret ${key.namespace}/${key.name}`, signal };
   };
   return {
-    get: (key, options) => everywhere.get({ namespace: key.namespace, name: key.name }, options),
-    list: (request) => within(request.namespace).list(request),
-    watch: (request) => within(request.namespace).watch(request),
+    ...selected(`${MANAGED_BY}=${OPERATOR_NAME}`),
+    passwordSources: selected(`${PASSWORD_LABEL}=true`),
     async create({ metadata, type, data }, { signal }) {
       const call = callOf("create", "Creating", metadata, signal);
       const body = { apiVersion: "v1", kind: "Secret", metadata, type, data };

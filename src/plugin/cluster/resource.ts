@@ -14,6 +14,8 @@ export interface User {
   readonly name: string | undefined;
   readonly access: Access;
   readonly binding: Binding | undefined;
+  /** The name in its `passwordSecretRef`. */
+  readonly passwordSecret: string | undefined;
 }
 
 /** Returns the main user, followed by those in `spec.users`. */
@@ -22,8 +24,18 @@ export function usersOf({ spec, status }: ExternalDatabase): User[] {
   // A binding names its Secret before that exists, and gets an ID once the database has the password.
   const published = (binding: Binding | undefined) => binding?.id === undefined ? undefined : binding;
   return [
-    { name: undefined, access: "Owner", binding: published(status?.binding) },
-    ...(spec.users ?? []).map(({ name, access }) => ({ name, access, binding: published(bindingOf(name)) })),
+    {
+      name: undefined,
+      access: "Owner",
+      binding: published(status?.binding),
+      passwordSecret: spec.passwordSecretRef?.name,
+    },
+    ...(spec.users ?? []).map(({ name, access, passwordSecretRef }) => ({
+      name,
+      access,
+      binding: published(bindingOf(name)),
+      passwordSecret: passwordSecretRef?.name,
+    })),
   ];
 }
 

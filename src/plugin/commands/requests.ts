@@ -28,15 +28,21 @@ interface Request {
   readonly despite?: readonly string[];
 }
 
-/** Rotates the password of every user that has a Secret. */
+/** Rotates the password of every user that has a Secret, except those that come from a `passwordSecretRef`. */
 export async function rotate(invocation: Invocation): Promise<void> {
   const { name, clock, timeoutMs, print } = invocation;
   const bindingsOf = (database: ExternalDatabase) =>
-    usersOf(database).flatMap(({ binding }) => binding ?? []);
+    usersOf(database).flatMap(({ binding, passwordSecret }) => passwordSecret === undefined && binding || []);
   // Refuse before annotating, because a request that waits would change the passwords when nobody expects it.
   const before = await unpaused(invocation);
   if (before.metadata.deletionTimestamp) throw new Error(`${name} is being deleted.`);
-  if (bindingsOf(before).length === 0) throw missingSecret(before);
+  const unchanged = usersOf(before).filter((user) => user.passwordSecret).map((user) =>
+    `The password of ${user.name ?? "the main user"} does not change, because it comes from ` +
+    `secret/${user.passwordSecret}. To rotate it, change it there.`
+  );
+  if (bindingsOf(before).length === 0) {
+    throw unchanged.length > 0 ? new Error(unchanged.join(" ")) : missingSecret(before);
+  }
   if (isStalled(before, UPDATE_PROBLEMS)) throw new Error(`${name} is stalled. ${problemOf(before)}`);
   for (const { overlapEndTime: end } of bindingsOf(before)) {
     if (end === undefined || Date.parse(end) < clock.now() + timeoutMs) continue;
@@ -59,6 +65,7 @@ export async function rotate(invocation: Invocation): Promise<void> {
   for (const { name, overlapEndTime: end } of bindingsOf(after)) {
     print(`secret/${name} rotated${end === undefined ? "" : `; the previous login works until ${end}`}`);
   }
+  unchanged.forEach((line) => invocation.warn(line));
 }
 
 /** Skips the backoff, and waits until the resource is ready and synced, or until its deletion has finished. */

@@ -40,7 +40,7 @@ export async function recoverOne(
     print(`This recovers ${nameOf(database)} from ${description}.`);
     print(`  ${checked.message}`);
     print("  Every later write is lost.");
-    print("  The Secrets get the new address. Only a lost Secret gets a new password.");
+    print("  The Secrets get the new address. A generated password changes only if its Secret is lost.");
     announceRestart(invocation, applications);
     if (current.status?.recoveryProblem) warn(current.status.recoveryProblem);
   }

@@ -5,6 +5,7 @@
  */
 import { TAG } from "../../api/constants.ts";
 import { MYSQL_URL } from "../../api/server_list.ts";
+import { isUsablePassword, UNUSABLE_PASSWORD } from "../../util/passwords.ts";
 import { type CreateRequest, type Database, isSameLogin, MAIN_LOGIN } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { checkChosenName, DEFAULT_PREFIX } from "../sql/names.ts";
@@ -129,9 +130,7 @@ async function cachePassword(
 }
 
 function checkPassword(password: string | undefined): void {
-  if (password !== undefined && !/^[ -~]{1,256}$/.test(password)) {
-    throw invalid("the password must have 1 to 256 printable ASCII characters");
-  }
+  if (password !== undefined && !isUsablePassword(password)) throw invalid(UNUSABLE_PASSWORD);
 }
 
 function invalid(text: string): Error {

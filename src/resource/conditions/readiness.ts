@@ -13,11 +13,18 @@ import { isServerNewer } from "../model/drift.ts";
 import { repointTarget } from "../model/ownership.ts";
 import { isAdopted } from "../model/policies.ts";
 import { isObserveOnly } from "../model/spec.ts";
-import { bindingOf, secretField, secretName } from "../model/users.ts";
+import { bindingOf, passwordSourceOf, secretField, secretName } from "../model/users.ts";
 import { isOtherAccount } from "../queries/account.ts";
-import { needsSecret, passwordSupport, secretProblem } from "../queries/connection_secret.ts";
+import {
+  awaitsSource,
+  enabledLogin,
+  needsSecret,
+  passwordSupport,
+  secretProblem,
+} from "../queries/connection_secret.ts";
 import { pollMs, unreadAt } from "../queries/deadlines.ts";
 import { mayBeShown, observationOf, presentDatabase, quotedId } from "../queries/observation.ts";
+import { sourceRead } from "../queries/password_source.ts";
 import { DUE_AT } from "../queries/secret_operations.ts";
 import { endpointOf, endpointProblem, serverProblem } from "../queries/servers.ts";
 import { classLimit } from "../queries/suspension.ts";
@@ -177,6 +184,7 @@ function secretCondition(ctx: Context, otherwise?: ConditionValue): ConditionVal
       "Cannot create a connection Secret because the provider cannot set passwords. Remove spec.connectionSecretRef.",
     );
   }
+  if (awaitsSource(ctx)) return passwordUnavailable(ctx);
   // The stored condition says nothing about a Secret that the spec has requested or renamed since.
   const isNewSecret = needed && bindingOf(object, user)?.name !== secretName(object, user);
   const problem = secretProblem(ctx, wasReady && !isNewSecret);
@@ -216,7 +224,7 @@ export function inSyncCondition(ctx: Context): ConditionValue {
     );
   }
   const problem = dataInDoubt(ctx) ?? classLimit(ctx) ?? secretFailure(ctx) ?? full ??
-    userSecretCondition(ctx) ?? nothingToRotate(ctx) ?? incompleteImport(ctx);
+    sourceProblem(ctx) ?? userSecretCondition(ctx) ?? nothingToRotate(ctx) ?? incompleteImport(ctx);
   if (problem !== undefined) return problem;
   const adjusted = adjustedDuration(object);
   return adjusted === undefined ? synced(ctx) : no("NotAllowed", adjusted);
@@ -241,6 +249,33 @@ export function secretFailure(ctx: Context): ConditionValue | undefined {
     }
   }
   return undefined;
+}
+
+/** Returns the condition of a user whose `passwordSecretRef` is missing or invalid. */
+export function passwordUnavailable(ctx: Context): ConditionValue {
+  const { object, secret: { user } } = ctx;
+  const database = presentDatabase(ctx);
+  const hadPassword = database !== undefined && bindingOf(object, user)?.id === database.id &&
+    [false, true].some((alternate) => enabledLogin(ctx, alternate));
+  let effect = "Until then, the login keeps its password.";
+  if (awaitsSource(ctx)) {
+    effect = hadPassword
+      ? "Until then, there is no connection Secret, and the old password still works."
+      : "Until then, the login waits for its password.";
+  }
+  // Another controller may be about to create the Secret, so a deployment must not fail yet.
+  return { ...no("PasswordUnavailable", `${sourceRead(ctx)?.problem} ${effect}`), retrying: true };
+}
+
+/** After a restart, the stored condition applies until each source has been read again. */
+function sourceProblem(ctx: Context): ConditionValue | undefined {
+  const users = ctx.secrets.filter(({ user }) => passwordSourceOf(ctx.object, user))
+    .map((secret) => forSecret(ctx, secret));
+  const failing = users.find((each) => sourceRead(each)?.problem !== undefined);
+  if (failing !== undefined) return passwordUnavailable(failing);
+  const stored = storedCondition(ctx.object, "Synced");
+  const isUnread = users.some((each) => sourceRead(each) === undefined);
+  return isUnread && stored?.reason === "PasswordUnavailable" ? { ...stored, retrying: true } : undefined;
 }
 
 /** After a restart, the stored condition applies until the database has been checked again. */

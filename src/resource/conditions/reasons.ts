@@ -363,6 +363,13 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "Choose another name in `spec.connectionSecretRef.name` or the user's `secretRef.name`, or delete an unrelated Secret so that the operator can create it. If you are renaming the resource that owns the Secret, set `spec.providerId` as the message says.",
     commands: [`${PATCH} '{"spec":{"connectionSecretRef":{"name":"orders-login"}}}'`],
   },
+  PasswordUnavailable: {
+    actionBy: "user",
+    means:
+      "The Secret in a `passwordSecretRef` is missing, lacks its label or key, or holds an invalid password.",
+    operator: "Generates no password. A new login waits, and an existing one keeps its password.",
+    user: "Create or correct that Secret, as the message says.",
+  },
   PasswordManaged: {
     actionBy: "user",
     means:

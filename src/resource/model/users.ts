@@ -45,6 +45,33 @@ export function secretField(object: ExternalDatabase, user: string | undefined):
   return `spec.users[${usersOf(object).findIndex(({ name }) => name === user)}].secretRef`;
 }
 
+/** Where a tenant provides a user's password. */
+export interface PasswordSource {
+  /** The name of a Secret in the resource's namespace. */
+  readonly name: string;
+  readonly key: string;
+  /** The path of the `passwordSecretRef`, for use in a message. */
+  readonly field: string;
+}
+
+/** Returns a user's `passwordSecretRef` with its default, unless the spec has none or is invalid. */
+export function passwordSourceOf(
+  object: ExternalDatabase,
+  user: string | undefined,
+): PasswordSource | undefined {
+  const index = usersOf(object).findIndex(({ name }) => name === user);
+  const ref = (user === undefined ? specOf(object) : usersOf(object)[index])?.passwordSecretRef;
+  if (ref === undefined || specProblem(object) !== undefined) return undefined;
+  const field = user === undefined ? "spec.passwordSecretRef" : `spec.users[${index}].passwordSecretRef`;
+  return { name: ref.name, key: ref.key ?? "password", field };
+}
+
+/** Returns the names of the Secrets in all users' `passwordSecretRef`. */
+export function passwordSourceNames(object: ExternalDatabase): string[] {
+  const users = [undefined, ...usersOf(object).map(({ name }) => name)];
+  return users.flatMap((user) => passwordSourceOf(object, user)?.name ?? []);
+}
+
 /** Maximum length of a Kubernetes object name. */
 const MAX_NAME = 253;
 

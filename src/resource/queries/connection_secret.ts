@@ -35,6 +35,7 @@ import {
   bindingOf,
   grantedAccess,
   loginOf,
+  passwordSourceOf,
   pendingSecretName,
   secretName,
   secretRef,
@@ -42,6 +43,7 @@ import {
 import { inheritedEffectsEndAt, type View } from "../view.ts";
 import { fromWallTime, updateSettlesAt } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
+import { sourceDueAt, sourceRead } from "./password_source.ts";
 
 /** Returns whether the operator can or must set this database's password. Undefined if it cannot. */
 export function passwordSupport(ctx: Context): NonNullable<View["provider"]>["passwords"] {
@@ -57,7 +59,7 @@ export function passwordSupport(ctx: Context): NonNullable<View["provider"]>["pa
 export function needsSecret(ctx: Context): boolean | undefined {
   const { object, secret: { user } } = ctx;
   if (isObserveOnly(object)) return false;
-  if (secretRef(object, user) !== undefined) return true;
+  if ((secretRef(object, user) ?? passwordSourceOf(object, user)) !== undefined) return true;
   if (user !== undefined) return false;
   const database = presentDatabase(ctx);
   const binding = object.status?.binding;
@@ -187,13 +189,18 @@ export function isPublishable(ctx: Context, pending: RotationRecord & Pick<OwnSe
   return pending.revision === appliedRevision(ctx) && isComplete(desiredDetails(ctx, pending));
 }
 
+/** Returns whether the user has no password, and can get none until its `passwordSecretRef` is corrected. */
+export function awaitsSource(ctx: Context): boolean {
+  return sourceRead(ctx)?.problem !== undefined && desiredRevision(ctx) === undefined;
+}
+
 /** Returns whether the connection Secret and the Secret with the pending password need no write now. */
 export function isSecretInSync(ctx: Context): boolean {
-  if (ctx.view.provider === undefined) return false;
+  if (ctx.view.provider === undefined || ctx.view.now >= sourceDueAt(ctx)) return false;
   const secret = publishedSecret(ctx);
   const pending = pendingSecret(ctx);
   if (pending ? isPublishable(ctx, pending) : ctx.secret.pending.observed?.kind === "ours") return false;
-  if (secret === undefined) return pending !== undefined && !isMisnamed(ctx);
+  if (secret === undefined) return awaitsSource(ctx) || (pending !== undefined && !isMisnamed(ctx));
   if (secret.next !== pending?.revision || secret.providerId !== ctx.object.status?.providerId) return false;
   if (ctx.view.now >= rotationDueAt(ctx) || isPublicationUnrecorded(ctx)) return false;
   const facts = desiredDetails(ctx, secret);
@@ -278,6 +285,7 @@ export function secretProblem(ctx: Context, wasReady: boolean): string | undefin
 function isAboutToChange(ctx: Context, secret: OwnSecret): boolean {
   const { object, view } = ctx;
   if (view.provider === undefined || hasWrongDetails(secret, desiredDetails(ctx, secret))) return true;
+  if (passwordSourceOf(object, ctx.secret.user) !== undefined) return false;
   return isRotationRequested(object, secret) && view.now >= rotationDueAt(ctx) &&
     specOf(object).rotation?.overlap === undefined;
 }
@@ -353,7 +361,9 @@ export function secretWriteDueAt(ctx: Context): number {
   // A user has requested a reconcile, and no watch reports changes to the Secret. The write operation reads
   // the Secret first, so it finds a deletion or an edit.
   if (secret.published.invalid && !view.secretsListed) return NOW;
-  if (isSecretInSync(ctx)) return hasObsoleteSecret(ctx) ? NOW : rotationDueAt(ctx);
+  if (isSecretInSync(ctx)) {
+    return hasObsoleteSecret(ctx) ? NOW : Math.min(rotationDueAt(ctx), sourceDueAt(ctx));
+  }
   return informerWaitEndsAt(ctx);
 }
 
@@ -371,7 +381,7 @@ function informerWaitEndsAt({ object, resource, secret, view }: Context): number
 /** Returns when the Secret's password must be sent to the provider, ignoring backoff. */
 export function passwordDueAt(ctx: Context): number {
   const database = boundDatabase(ctx);
-  if (database?.state !== "Available") return NEVER;
+  if (database?.state !== "Available" || awaitsSource(ctx)) return NEVER;
   const provisional = ctx.secret.password?.provisional;
   const applied = appliedRevision(ctx) === desiredRevision(ctx);
   if (isPasswordPending(ctx) || (applied && !provisional)) return NEVER;

@@ -6,6 +6,7 @@
 import { isOlderVersion } from "../../api/resource_version.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
 import type { ObservedSecret, OwnSecret } from "../model/connection_secret.ts";
+import type { PasswordSource } from "../model/users.ts";
 import type { Backoff } from "./backoff.ts";
 
 /** A change that the Secret informer reports. */
@@ -29,6 +30,19 @@ export interface AcceptedPassword {
    * could still overwrite it, so it is sent again later.
    */
   readonly provisional?: boolean | undefined;
+}
+
+/** What a read of a user's `passwordSecretRef` has found, without the password. */
+export interface SourceRead {
+  readonly source: PasswordSource;
+  /** When the read began, in monotonic milliseconds. */
+  readonly at: number;
+  /** The resourceVersion that was read. Unset if no such Secret has the label. */
+  readonly version: string | undefined;
+  /** The resourceVersion that the watch had at that time. */
+  readonly watched: string | undefined;
+  /** Why the source is of no use, and the fix. */
+  readonly problem: string | undefined;
 }
 
 /** Tracks one Secret from watch events and API responses, which can arrive in either order. */
@@ -99,6 +113,8 @@ export class SecretStore {
   readonly pending: Readonly<SecretCache> = new SecretCache();
   /** The password that this process last set. */
   password: AcceptedPassword | undefined;
+  /** The last read of `passwordSecretRef`. It is set once the user's Secrets follow what was read. */
+  sourceRead: SourceRead | undefined;
   /** UIDs of the user's Secrets that this process deleted. A lagging watch can still show them. */
   removed: readonly string[] = [];
   /** Like `removed`, for the Secrets of users that have left the spec. Only set for the main user. */
@@ -121,6 +137,10 @@ export class SecretStore {
   /** Records that the provider has replaced the password with one of its own. */
   forgetPassword(): void {
     this.password = undefined;
+  }
+
+  putSourceRead(read: SourceRead | undefined): void {
+    this.sourceRead = read;
   }
 
   putImportCheck(problem: string | undefined): void {

@@ -16,7 +16,7 @@ import {
 import { isManaged, isObserveOnly, observedId, specOf } from "../../resource/model/spec.ts";
 import { isAccountConfirmed, isCreatedElsewhere } from "../../resource/queries/account.ts";
 import { choiceOf } from "../../resource/queries/choice.ts";
-import { isSecretInSync, takesPassword } from "../../resource/queries/connection_secret.ts";
+import { awaitsSource, isSecretInSync, takesPassword } from "../../resource/queries/connection_secret.ts";
 import { consistentAt, NAME_TAKEN_RETRY_MS, pollMs } from "../../resource/queries/deadlines.ts";
 import {
   adoptionTarget,
@@ -122,6 +122,11 @@ export function mayCreate(ctx: Context): boolean {
   if (duplicate === undefined) return view.now >= consistent;
   return !isTokenError(duplicate) && cache.lookedUpAt >= consistent &&
     view.now >= consistent + NAME_TAKEN_RETRY_MS;
+}
+
+/** The create needs the password in spec.passwordSecretRef, and that Secret is missing or invalid. */
+export function lacksChosenPassword(ctx: Context): boolean {
+  return mayCreate(ctx) && awaitsSource(ctx);
 }
 
 /** The create needs a password, which must be stored in the connection Secret first. */

@@ -8,13 +8,14 @@ import type { Database } from "../../providers/provider.ts";
 import { NEVER, NOW } from "../../util/clock.ts";
 import { quote } from "../../util/text.ts";
 import { type ConditionValue, no, unknown } from "../../resource/conditions/condition.ts";
-import { NO_ENDPOINT, secretNameTooLong } from "../../resource/conditions/readiness.ts";
+import { NO_ENDPOINT, passwordUnavailable, secretNameTooLong } from "../../resource/conditions/readiness.ts";
 import type { Context } from "../../resource/context.ts";
 import { hasUnknownState } from "../../resource/model/database.ts";
 import { secretName } from "../../resource/model/users.ts";
+import { sourceDueAt } from "../../resource/queries/password_source.ts";
 import { discoveredDatabase } from "../../resource/queries/discovery.ts";
 import { databaseOf, quotedId } from "../../resource/queries/observation.ts";
-import { choice, classifying, operation, type StateConfig } from "../setup.ts";
+import { choice, classifying, operation, type StateConfig, waiting } from "../setup.ts";
 import { copyFailed, copyIncomplete } from "./copying.ts";
 import {
   awaitingDeletion,
@@ -88,6 +89,7 @@ export const Creating: StateConfig = {
     "database.unrecorded": [
       { guard: "foundOwned", target: ".recordingId" },
       { guard: "needsSecretFirst", target: ".storingPassword" },
+      { guard: "lacksChosenPassword", target: ".awaitingPassword" },
       { guard: "mayCreate", target: ".requesting" },
       { target: "Pending" },
     ],
@@ -114,6 +116,12 @@ export const Creating: StateConfig = {
           ? secretNameTooLong(ctx)
           : unknown("Creating", "Storing the password."),
       next: "#Creating.requesting",
+    }),
+    awaitingPassword: waiting({
+      description:
+        "Waits until the Secret in spec.passwordSecretRef holds a valid password. Creates nothing.",
+      synced: passwordUnavailable,
+      wakeAt: sourceDueAt,
     }),
     requesting: operation("create", {
       description:

@@ -1,5 +1,5 @@
 /** Follows the developer's guides that need no Jobs, and checks what each does to the resource `orders`. @module */
-import { assertEquals, assertNotEquals } from "@std/assert";
+import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { runDocument, type ShellOptions, TIMEOUT_MS } from "../../docs/run.ts";
 import { codeBlocks, read, readSection } from "../../docs/support.ts";
 import { parseManifests, succeeds } from "../support/helm.ts";
@@ -116,6 +116,17 @@ export async function manageUsers(reader: Reader): Promise<void> {
   await reader.follow(USERS, "If a password has leaked");
   await reader.assertHasRow();
   assertEquals([await logsIn(second), await logsIn(third)], [false, false]);
+
+  const PASSWORD = `from the 'vault' $HOME "%s"`;
+  await reader.follow(USERS, "Use your own password", { PASSWORD });
+  assertEquals(await reader.secret("orders-connection", "password"), PASSWORD);
+  await reader.assertHasRow();
+  // The plugin rotates the other users.
+  const others = await reader.secret("orders-reports");
+  assertStringIncludes(await reader.run("kubectl edb rotate orders 2>&1"), "secret/orders-password");
+  assertEquals([await logsIn(await reader.secret()), await logsIn(others)], [true, false]);
+  await reader.run(`kubectl patch edb orders --type=merge -p '{"spec":{"passwordSecretRef":null}}'`);
+  await reader.run("kubectl delete secret orders-password");
 }
 
 /** Pauses and abandons the database, and takes it back. */

@@ -1,6 +1,7 @@
 /** Applications that have only their Secret, on real servers and with the real operator. */
 import { assertMatch } from "@std/assert";
 import { LONG } from "../../support/long.ts";
+import { PRINTABLE } from "../providers/operator_users.ts";
 import { assertRefused } from "../support/refusals.ts";
 import { rotateUnderDjango } from "./django.ts";
 import { documentedLine, driversFor } from "./drivers.ts";
@@ -17,7 +18,8 @@ for (const engine of ["postgres", "mysql", "mariadb"] as const) {
     await using stack = new AsyncDisposableStack();
     const server = await defaultServer(engine, stack);
     const cluster = stack.use(await operatorFor(engine, server));
-    await cluster.create("orders");
+    await cluster.choosePassword(engine === "mariadb" ? PRINTABLE.replace("&", "") : PRINTABLE);
+    await cluster.create("orders", { passwordSecretRef: { name: "vault" } });
 
     /** Waits until the Secret has this `sslmode`, and returns a function that tries each driver with it. */
     async function secretWith(mode: string) {
@@ -52,6 +54,25 @@ for (const engine of ["postgres", "mysql", "mariadb"] as const) {
     assertMatch((await cluster.secret("orders"))["jdbc-uri"]!, new RegExp(`^jdbc:${engine}`));
     const optional = await secretWith("none");
     await optional("a default server");
+
+    if (engine === "mariadb") {
+      await t.step("a password with an ampersand is passed separately", async () => {
+        await cluster.choosePassword("a&b=c");
+        await cluster.until(
+          "the password",
+          async () => (await cluster.secret("orders"))["password"] === "a&b=c",
+        );
+        const { username, "jdbc-uri": jdbcUri = "" } = await cluster.secret("orders");
+        const line = `var connection = DriverManager.getConnection(jdbcUri, "${username}", "a&b=c");`;
+        const { run } = driversFor(engine, "none").find(({ heading }) => heading.endsWith("/J"))!;
+        await run(line, { uri: "", jdbcUri, dir: cluster.dir, ca: "" });
+        await cluster.choosePassword("a%26b");
+        await cluster.until(
+          "the password",
+          async () => (await cluster.secret("orders"))["password"] === "a%26b",
+        );
+      });
+    }
 
     await server.requireTls();
     await cluster.restart(); // It would otherwise notice only at its next probe.

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { LONG } from "../../support/long.ts";
 import { ALTERNATE, MAIN, MIGRATOR, READER, removal, WRITER } from "../../support/logins.ts";
 import { CALL, failure } from "../../support/provider_calls.ts";
-import { managesUsers } from "../providers/operator_users.ts";
+import { managesUsers, takesChosenPasswords } from "../providers/operator_users.ts";
 import {
   logIn,
   LOGIN_TESTS,
@@ -42,6 +42,7 @@ for (const [name, body] of Object.entries({ ...SLOW_LOGIN_TESTS, ...SLOW_USER_TE
 }
 
 onFastEngine("the operator manages the users of a resource", (f) => managesUsers(shared(f)));
+onEachEngine("passwords come from the tenant's Secret", (f) => takesChosenPasswords(shared(f)));
 
 if (LONG) {
   onEachEngine(

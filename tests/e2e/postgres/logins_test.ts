@@ -8,7 +8,7 @@ import type { Login } from "../../../src/providers/provider.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { ALTERNATE, enable, MAIN, MIGRATOR, other, READER, removal, WRITER } from "../../support/logins.ts";
 import { CALL, failure } from "../../support/provider_calls.ts";
-import { managesUsers } from "../providers/operator_users.ts";
+import { managesUsers, takesChosenPasswords } from "../providers/operator_users.ts";
 import {
   assertDeletes,
   type Credentials,
@@ -85,6 +85,7 @@ const SHARED = { ...LOGIN_TESTS, ...SLOW_LOGIN_TESTS, ...USER_TESTS, ...SLOW_USE
 for (const [name, body] of Object.entries(SHARED)) test(name, body);
 
 test("the operator manages the users of a resource", managesUsers, [18]);
+test("passwords come from the tenant's Secret", takesChosenPasswords, [18]);
 
 test("no login fails through five rotations while the operator is killed", rotatesWithoutFailedLogins);
 

@@ -6,7 +6,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { delay } from "@std/async";
 import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
-import { ANNOTATION } from "../../../src/api/constants.ts";
+import { ANNOTATION, PASSWORD_LABEL } from "../../../src/api/constants.ts";
 import { classResourceDefinition, customResourceDefinition } from "../../../src/api/crd.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { type ServedApi, serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
@@ -184,6 +184,15 @@ export class TestCluster {
   }
 
   /** Edits the class so that resources can adopt the database `id` and no other. */
+  /** Writes the Secret `vault`, which a `passwordSecretRef` may name. */
+  async choosePassword(password: string): Promise<void> {
+    const data = { password: btoa(password) };
+    const metadata = { name: "vault", labels: { [PASSWORD_LABEL]: "true" } };
+    if (await this.request("GET", `${SECRETS}/vault`)) {
+      await this.request("PATCH", `${SECRETS}/vault`, { data });
+    } else await this.request("POST", SECRETS, { apiVersion: "v1", kind: "Secret", metadata, data });
+  }
+
   async grant(id: string): Promise<void> {
     const adoption = [{ namespace: "default", providerIds: [id] }];
     await this.request("PATCH", `${CLASSES}/production`, { spec: { adoption } });

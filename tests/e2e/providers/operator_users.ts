@@ -10,6 +10,61 @@ const APP = { name: "app", access: "ReadWrite" };
 const MIGRATOR = { name: "migrator", access: "Owner" };
 const REPORTS = { name: "reports", access: "ReadOnly" };
 
+/** Every printable ASCII character, with a space at each end. */
+export const PRINTABLE = `${String.fromCharCode(...Array.from({ length: 95 }, (_, n) => 32 + n))} `;
+
+/** Takes passwords from a Secret that arrives late, changes and breaks, and then undeletes their database. */
+export async function takesChosenPasswords(f: SqlFixture): Promise<void> {
+  await using cluster = await startOperator(f);
+  const passwordSecretRef = { name: "vault" };
+  const spec = {
+    ...f.spec,
+    passwordSecretRef,
+    users: [{ ...REPORTS, passwordSecretRef }],
+    recoveryWindow: "1h",
+  };
+  const readAll = () =>
+    Promise.all(
+      ["connection", "reports"].map((user) => cluster.secret("shop", `-${user}`) as Promise<Credentials>),
+    );
+  const published = async (password: string) => {
+    await cluster.until(
+      "the password",
+      async () => (await readAll()).every((each) => each.password === password),
+    );
+    await cluster.ready("shop");
+    return await readAll();
+  };
+  const working = (all: Credentials[]) => Promise.all(all.map((each) => works(f, each)));
+
+  await cluster.apply("shop", spec);
+  await cluster.reports("shop", "PasswordUnavailable");
+  await cluster.choosePassword(PRINTABLE);
+  const first = await published(PRINTABLE);
+  using owner = (await f.connect(first[0]!))!;
+  await owner.sql("CREATE TABLE t (n INT)");
+  assertEquals(await working(first), [true, true]);
+
+  await cluster.choosePassword("with a newline\n");
+  await cluster.reports("shop", "PasswordUnavailable", "newline");
+  assertEquals([await readAll(), await working(first)], [first, [true, true]]);
+
+  // PostgreSQL would take this text as a hash, if it were sent as it is.
+  const longest = PRINTABLE.repeat(3).slice(0, 255);
+  for (const password of [`md5${"0".repeat(32)}`, "x", longest]) {
+    const before = await readAll();
+    await cluster.choosePassword(password);
+    assertEquals(await working([...await published(password), ...before]), [true, true, false, false]);
+  }
+
+  await cluster.delete("shop");
+  await cluster.create("shop", { ...spec, recoveryWindow: "0s" });
+  assertEquals(await working(await published(longest)), [true, true]);
+  await cluster.delete("shop");
+  await cluster.delete("orders");
+  await cluster.stop([PRINTABLE, "with a newline"]);
+}
+
 /** Adds, rotates, repairs, downgrades and removes users, and then deletes and undeletes their database. */
 export async function managesUsers(f: SqlFixture): Promise<void> {
   await using cluster = await startOperator(f);

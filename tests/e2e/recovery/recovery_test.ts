@@ -1,8 +1,10 @@
 /** One site's bad week. Each step starts where the last one ended, because servers and backups are expensive. */
 import { assertEquals, assertNotEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { PASSWORD_LABEL } from "../../../src/api/constants.ts";
 import { backupsIn, leftBehindIn } from "../../support/points.ts";
 import type { Secret } from "../move/rig.ts";
 import { leftovers, newServer, OPERATOR, sql } from "../postgres/support.ts";
+import { applyAll } from "../support/helm.ts";
 import { until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
 import type { PostgresServer } from "../support/postgres.ts";
@@ -12,6 +14,8 @@ import { FIRST_CLUSTER, type Site, startSite } from "./rig.ts";
 const BASE = { className: "shared", version: "15" };
 const READER = { name: "reader", access: "ReadOnly" };
 const writer = (name: string) => ({ name, access: "ReadWrite" });
+const CHOSEN = { passwordSecretRef: { name: "vault" } };
+const PASSWORD = `from the "vault": 100%`;
 const SHOP = {
   ...BASE,
   databaseName: "shop",
@@ -43,8 +47,16 @@ Deno.test("a recovery", async (t) => {
   const { ns, rig: { from: old, to: next } } = site;
   const statusOf = async (name: string) => (await ns.get(name))!.status!;
   const revoked: Secret[] = [];
-  const legacy = { ...BASE, providerId: "", users: [{ ...READER, username: "db_reader" }] };
+  const legacy = { ...BASE, providerId: "", users: [{ ...READER, ...CHOSEN, username: "db_reader" }] };
   const step = inOrder(t);
+  const choosePassword = () =>
+    applyAll(site.rig.kube, [{
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { namespace: ns.name, name: "vault", labels: { [PASSWORD_LABEL]: "true" } },
+      stringData: { password: PASSWORD },
+    }]);
+  await choosePassword();
 
   await step("reopens what a move left behind, even after a check has taken its name", async () => {
     await ns.provision("moved", {
@@ -52,6 +64,7 @@ Deno.test("a recovery", async (t) => {
       backupPolicy: "None",
       databaseName: "moved",
       username: "db_moved",
+      ...CHOSEN,
       users: [writer("app")],
     });
     await site.query("moved", FILL);
@@ -132,6 +145,10 @@ Deno.test("a recovery", async (t) => {
     await assertRows(site, users, next);
     assertStringIncludes(await ns.kubectl("get edb shop"), " 18.");
     assertEquals(await credentials(site, users), before);
+    await site.edb("copy moved twin");
+    const [original, copy] = await credentials(site, ["moved", "twin"]);
+    assertEquals([original!.password, copy!.password === PASSWORD], [PASSWORD, false]);
+    await ns.delete("twin");
     for (const secret of revoked) {
       await assertRejects(() => site.query({ ...secret, port: `${next.port}` }, "SELECT"));
     }
@@ -206,9 +223,11 @@ Deno.test("a recovery", async (t) => {
       "both have a point",
       async () => (await ns.list()).every(({ status }) => status?.recoveryPoint),
     );
+    await choosePassword();
     await site.edb("recover shared --yes");
     await ns.allReady();
-    await assertRows(site, [...SHOP_USERS, "legacy"], next);
+    await assertRows(site, [...SHOP_USERS, "legacy", "legacy/reader"], next);
+    assertEquals((await site.secret("legacy/reader")).password, PASSWORD);
     assertEquals([(await statusOf("shop")).adopted, (await statusOf("legacy")).adopted], [undefined, true]);
   });
 

@@ -135,7 +135,7 @@ export class LoginsRig {
       ...showing(cloud, withLogins),
       info: async (call) => ({
         ...await cloud.info(call),
-        fields: ["users", "rotation.overlap"],
+        fields: ["users", "passwordSecretRef", "rotation.overlap"],
       }),
       create: (request, call) => {
         this.passwords.clear();

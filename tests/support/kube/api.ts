@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { PASSWORD_LABEL } from "../../../src/api/constants.ts";
 import type { ObjectKey } from "../../../src/api/schema.ts";
 import type { LeasePort } from "../../../src/kube/client/lease.ts";
 import {
@@ -126,6 +127,7 @@ export class FakeKube {
       this.send({ verb, plural: secrets.plural, key, write: true }, signal, apply);
     return {
       ...this.source(secrets, isManaged),
+      passwordSources: this.source(secrets, ({ metadata }) => metadata.labels?.[PASSWORD_LABEL] === "true"),
       create: (secret, { signal }) =>
         write("create", secret.metadata, signal, () => secrets.create(secret, by)),
       patch: (key, operations, { signal }) =>

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { MANAGED_BY, OPERATOR_NAME } from "../../../src/api/constants.ts";
+import { MANAGED_BY, OPERATOR_NAME, PASSWORD_LABEL } from "../../../src/api/constants.ts";
 import type { ObjectKey } from "../../../src/api/schema.ts";
 import type { Clock } from "../../../src/util/clock.ts";
 import { equal } from "../../../src/util/equal.ts";
@@ -59,6 +59,16 @@ export class SecretStore extends ObjectStore<StoredSecret> {
       { ...before, data: Object.fromEntries(merged) as Record<string, string> },
       "user",
     );
+  }
+
+  /** Writes the Secret for a `passwordSecretRef`, as a user. A `value` of `undefined` deletes it. */
+  putPassword(key: ObjectKey, value: string | undefined, labeled = true): void {
+    if (value === undefined) return this.delete(key, undefined, "user");
+    const labels = labeled ? { [PASSWORD_LABEL]: "true" } : {};
+    const secret = { type: "Opaque", data: { password: new TextEncoder().encode(value).toBase64() } };
+    const before = this.find(key);
+    if (before === undefined) this.create({ ...secret, metadata: { ...key, labels } }, "user");
+    else this.put({ ...secret, metadata: { ...before.metadata, labels } }, "user");
   }
 
   delete(key: ObjectKey, uid: string | undefined, by: string): void {

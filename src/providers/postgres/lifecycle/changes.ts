@@ -5,6 +5,7 @@
  * @module
  */
 import { clientTokenOf, TAG } from "../../../api/constants.ts";
+import { isUsablePassword, UNUSABLE_PASSWORD } from "../../../util/passwords.ts";
 import { printable } from "../../classify.ts";
 import {
   type Database,
@@ -43,7 +44,7 @@ import { requireConfined } from "../users/imported.ts";
 import { disableLogins, limitLogins, ownRoles, prepareLogin } from "../users/users.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { usernameOf } from "../catalog/rows.ts";
-import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "../users/passwords.ts";
+import { scramVerifier } from "../users/passwords.ts";
 import type { Server } from "../server/server.ts";
 import type { Session } from "../session.ts";
 import { raiseStamp, STEP } from "../catalog/stamp.ts";

@@ -11,6 +11,7 @@
  */
 import { budgetOf } from "../../../api/connections.ts";
 import { TAG } from "../../../api/constants.ts";
+import { isUsablePassword, UNUSABLE_PASSWORD } from "../../../util/passwords.ts";
 import { printable } from "../../classify.ts";
 import { type CreateRequest, type Database, isUnfinished, ProviderError } from "../../provider.ts";
 import type { Call } from "../../sql/call.ts";
@@ -32,7 +33,7 @@ import { requestedSettings } from "../../sql/settings.ts";
 import { localeOf, localeSchema } from "../settings.ts";
 import type { ServerSet } from "../../sql/servers.ts";
 import type { PostgresParameters, Server } from "../server/server.ts";
-import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "../users/passwords.ts";
+import { scramVerifier } from "../users/passwords.ts";
 import type { Session } from "../session.ts";
 import {
   allowLogin,

@@ -4,6 +4,7 @@
  * @module
  */
 import { randomUUID } from "node:crypto";
+import { isUsablePassword, UNUSABLE_PASSWORD } from "../../../util/passwords.ts";
 import type { TemporaryLogin } from "../../provider.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { cannotCopy } from "../dump/fidelity.ts";
@@ -12,7 +13,7 @@ import { bypassingRoles, type Forcing, setBypass } from "../dump/row_security.ts
 import { versionOf } from "../catalog/versions.ts";
 import { admitVisitor, limitConnections, retireRole } from "../statements.ts";
 import { force } from "../users/access.ts";
-import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "../users/passwords.ts";
+import { scramVerifier } from "../users/passwords.ts";
 import { copyLoginName, roleExists } from "../users/users.ts";
 import type { Step } from "./step.ts";
 

@@ -12,17 +12,6 @@ const ITERATIONS = 4_096;
 /** PostgreSQL's default (`SCRAM_DEFAULT_SALT_LEN`). */
 const SALT_BYTES = 16;
 
-/**
- * Returns true if the password has only printable ASCII characters. Clients differ in how they normalize
- * other characters (SASLprep), so such a password might not work in every client.
- */
-export function isUsablePassword(password: string): boolean {
-  return /^[\x20-\x7e]{1,255}$/.test(password);
-}
-
-/** The error message for a password that {@linkcode isUsablePassword} rejects. */
-export const UNUSABLE_PASSWORD = "the password must be 1 to 255 printable ASCII characters";
-
 /** Returns a salted verifier in the format that `CREATE ROLE … PASSWORD` accepts. */
 export async function scramVerifier(password: string, salt = randomBytes(SALT_BYTES)): Promise<string> {
   const salted = await new Promise<Uint8Array>((resolve, reject) => {

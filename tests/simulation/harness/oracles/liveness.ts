@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { isPending, ownerUid } from "../../../../src/actor/connection_secret/secret.ts";
+import { isPending, ownerUid, passwordOf } from "../../../../src/actor/connection_secret/secret.ts";
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import { backupIdOf } from "../../../../src/api/point_names.ts";
 import { isOlderVersion } from "../../../../src/api/resource_version.ts";
@@ -21,7 +21,7 @@ import { ACCOUNT, OTHER_ACCOUNT } from "./observed.ts";
 import type { PlannedWorld } from "../world/planned_world.ts";
 import { foundLate, isExpected, isRenamed } from "./undelete.ts";
 import type { SafetyOracle } from "./safety.ts";
-import { requestsSecret, secretProblem } from "./secrets.ts";
+import { chosenPassword, requestsSecret, secretProblem } from "./secrets.ts";
 import { policiesOf } from "../../../../src/resource/model/policies.ts";
 import { isObserveOnly } from "../../../../src/resource/model/spec.ts";
 import { secretName } from "../../../../src/resource/model/users.ts";
@@ -322,6 +322,7 @@ function liveProblem(
     if (world.cloud.databases(ACCOUNT).some((d) => isRenamed(world, object, d))) {
       return expectReason(object, "DatabaseExists", "SecretConflict");
     }
+    if (lacksSource(world, object) && condition(object, "Synced") === NO_PASSWORD) return undefined;
     if (isSecretTaken(world, object)) return expectReason(object, "SecretConflict");
     return `has no database: ${condition(object, "Synced")}`;
   }
@@ -415,10 +416,15 @@ function databaseProblem(
   if (record.state !== "Available") return `its database is ${record.state}`;
   const taken = requestsSecret(world, object) && isSecretTaken(world, object);
   const full = record.word === "storage-full";
-  if (taken && !full && !condition(object, "Ready").endsWith("/SecretConflict")) {
+  // Without a password in its own Secrets, a login waits for its source.
+  const waits = lacksSource(world, object) && !hasPassword(world, object);
+  if (waits && !full && !taken && condition(object, "Ready") !== NO_PASSWORD) {
+    return `has no password, but Ready is ${condition(object, "Ready")}`;
+  }
+  if (taken && !full && !/\/(SecretConflict|PasswordUnavailable)$/.test(condition(object, "Ready"))) {
     return `its Secret has another owner, but Ready is ${condition(object, "Ready")}`;
   }
-  const secretIssue = taken ? undefined : bindingProblem(world, safety, object);
+  const secretIssue = taken || waits ? undefined : bindingProblem(world, safety, object);
   if (secretIssue !== undefined) {
     return `${secretIssue}: Ready ${condition(object, "Ready")}, Synced ${condition(object, "Synced")}`;
   }
@@ -441,8 +447,9 @@ function databaseProblem(
   if (reportsExisting && world.transfers?.backupOracle.hasLost(metadata)) return undefined;
   if (names(object, record.id)) return expectReason(object, "InvalidSpec");
   const expected = full ? "False/StorageFull" : "True/Available";
-  const bad = !taken &&
-    (condition(object, "Ready") !== expected || condition(object, "Synced") !== expected);
+  const synced = lacksSource(world, object) && !full ? NO_PASSWORD : expected;
+  const bad = !taken && !waits &&
+    (condition(object, "Ready") !== expected || condition(object, "Synced") !== synced);
   if (bad) return `Ready ${condition(object, "Ready")}, Synced ${condition(object, "Synced")}`;
   if (status?.endpoint !== record.endpoint) return `endpoint ${status?.endpoint}, not ${record.endpoint}`;
   const { observed } = status ?? {};
@@ -450,6 +457,16 @@ function databaseProblem(
     return `observed ${JSON.stringify(observed)}, not ${record.version}, ${record.sizeGb} GiB`;
   }
   return undefined;
+}
+
+const NO_PASSWORD = "False/PasswordUnavailable";
+
+function lacksSource(world: PlannedWorld, object: ExternalDatabase): boolean {
+  return object.spec.passwordSecretRef !== undefined && chosenPassword(world, object) === undefined;
+}
+
+function hasPassword({ kube }: PlannedWorld, { metadata }: ExternalDatabase): boolean {
+  return kube.secrets.all().some((s) => ownerUid(s) === metadata.uid && passwordOf(s) !== undefined);
 }
 
 /** Returns whether the requested Secret exists and does not belong to the resource. */
@@ -478,6 +495,14 @@ function bindingProblem(
     }
     const { binding } = object.status ?? {};
     if (binding?.name !== secretName(object)) return `its status names the Secret ${binding?.name}`;
+    const chosen = chosenPassword(world, object);
+    const published = world.kube.secrets.find({
+      namespace: object.metadata.namespace,
+      name: binding?.name ?? "",
+    });
+    if (chosen !== undefined && chosen !== (published && passwordOf(published)?.password)) {
+      return "its Secret lacks the password in passwordSecretRef";
+    }
     const pending = world.kube.secrets.all().find((s) => ownerUid(s) === uid && isPending(s));
     return secretProblem(world, object) ?? (pending && `the Secret ${pending.metadata.name} was not deleted`);
   }

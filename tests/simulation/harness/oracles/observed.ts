@@ -25,7 +25,7 @@ export interface Observed {
   /** The IDs of the databases that a move has not opened yet, or has closed for good. `data.ts` judges those. */
   readonly sidelined: Set<string>;
   /** The planned faults, which decide how long the operator may take to notice a change. */
-  readonly plan: Pick<Plan, "pollMs" | "kube" | "actions">;
+  readonly plan: Pick<Plan, "pollMs" | "kube" | "actions" | "disasters">;
   /** Returns the cloud that has the database, or the default one. */
   cloudOf(id: string): SimulatedCloud;
   /** Returns the database with this ID, in any cloud. */

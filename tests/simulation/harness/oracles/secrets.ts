@@ -6,7 +6,7 @@
  */
 import { isPending, ownerUid, passwordOf } from "../../../../src/actor/connection_secret/secret.ts";
 import { uriOf } from "../../../../src/actor/connection_secret/uri.ts";
-import { TAG } from "../../../../src/api/constants.ts";
+import { PASSWORD_LABEL, TAG } from "../../../../src/api/constants.ts";
 import type { Condition, ExternalDatabase } from "../../../../src/api/schema.ts";
 import type { StoredSecret } from "../../../../src/kube/secrets_port.ts";
 import { accessOf } from "../../../../src/providers/access.ts";
@@ -26,12 +26,22 @@ import { loginWorks } from "../../../support/cloud_queries.ts";
 /** Returns whether a resource should have a connection Secret. */
 export function requestsSecret(world: Observed, object: ExternalDatabase): boolean {
   if (isObserveOnly(object)) return false;
-  if (object.spec.connectionSecretRef !== undefined) return true;
+  if ((object.spec.connectionSecretRef ?? object.spec.passwordSecretRef) !== undefined) return true;
   const { binding, providerId = "" } = object.status ?? {};
   const cloud = world.cloudOf(providerId);
   const managed = !isAdopted(object) || binding?.id !== undefined ||
     cloud.get(providerId)?.tags[TAG.provisioned] !== undefined;
   return managed && cloud.settings.passwords === "always";
+}
+
+/** Returns the valid password in the resource's `passwordSecretRef`, if there is one. */
+export function chosenPassword({ kube }: Observed, { metadata, spec }: ExternalDatabase): string | undefined {
+  const source = kube.secrets.find({
+    namespace: metadata.namespace,
+    name: spec.passwordSecretRef?.name ?? "",
+  });
+  const value = source?.metadata.labels?.[PASSWORD_LABEL] ? text(source).password : undefined;
+  return value?.endsWith("\n") ? undefined : value;
 }
 
 /** Returns why the resource's connection Secret does not work, if it does not. */
@@ -108,7 +118,9 @@ export class SecretOracle {
     }
     for (const key of ["password", "pending-password"]) {
       const password = object.data?.[key];
-      if (password !== undefined) this.#passwords.add(atob(password));
+      if (password === undefined) continue;
+      this.#passwords.add(atob(password));
+      if (atob(password).endsWith("\n")) this.fail("secret-complete", `${by} stored an invalid password`);
     }
     if (before !== undefined && ownerUid(before) === "archived") {
       this.fail("secret-ownership", `${by} changed the archive ${name}`);

@@ -19,9 +19,11 @@ export class SkipHistory {
   add(object: ExternalDatabase): void {
     const key = keyText(object.metadata);
     // A restore of an earlier database's backup settles that database as a skip does.
-    const { kind, phase, source } = object.status?.transfer ?? {};
-    const isRestored = kind === "Restore" && phase === "Complete" && source?.name === key &&
-      !isSameDatabase(source.providerId, object.status?.providerId);
+    const { transfer, providerId } = object.status ?? {};
+    const source = transfer?.kind === "Restore" && transfer.phase === "Complete"
+      ? transfer.source
+      : undefined;
+    const isRestored = source?.name === key && !isSameDatabase(source.providerId, providerId);
     for (const entry of [...entriesOf(object), ...isRestored ? [source.providerId] : []]) {
       this.#named.set(key, (this.#named.get(key) ?? new Set()).add(entry));
     }

@@ -27,7 +27,7 @@ import {
 import { drawPolicies } from "./policies.ts";
 import { drawRareFaults } from "./rare_faults.ts";
 import { drawUndeletes } from "./undelete.ts";
-import { drawSecrets } from "./secrets.ts";
+import { drawPasswordSources, drawSecrets } from "./secrets.ts";
 import { drawTampering } from "./tampering.ts";
 import { drawTenants } from "./tenants.ts";
 import { drawTransfers } from "./transfers.ts";
@@ -61,7 +61,7 @@ export function drawPlanWithoutUndeletes(seed: number): Plan {
     actions: [...drawActions(rng, names, chaosMs, replicas), ...drawRestores(seed, chaosMs)]
       .sort((a, b) => a.at - b.at),
   };
-  return [drawRareFaults, drawPolicies, drawSecrets, drawTampering, drawTenants].reduce(
+  return [drawRareFaults, drawPolicies, drawSecrets, drawTampering, drawTenants, drawPasswordSources].reduce(
     (p, draw) => draw(p, names),
     plan,
   );

@@ -21,6 +21,11 @@ export const OUTAGES = [
   "stall",
 ] as const;
 
+/** Returns the name of the Secret from which a resource may take its password. */
+export function passwordSourceName(resource: string): string {
+  return `${keyOf(resource).name}-vault`;
+}
+
 /** Manual changes to a Secret. "delete" appears twice to make it more likely. */
 export const SECRET_CHANGES = [
   "delete",
@@ -96,6 +101,13 @@ export type Action =
   }
   | { readonly do: "manage"; readonly name: string; readonly policy: "Full" | "ObserveOnly" }
   | { readonly do: "secret"; readonly name: string; readonly change: (typeof SECRET_CHANGES)[number] }
+  /** Writes the Secret that {@linkcode passwordSourceName} names. Without a value, deletes it. */
+  | {
+    readonly do: "passwordSource";
+    readonly name: string;
+    readonly value?: string;
+    readonly unlabeled?: true;
+  }
   /** Sets `spec.providerId` to the `nth` database. */
   | { readonly do: "repoint"; readonly name: string; readonly nth: number }
   /** Requests a restore in place from `copy` or, without one, an undo. */

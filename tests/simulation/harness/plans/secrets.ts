@@ -2,7 +2,7 @@
 import { ANNOTATION } from "../../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
 import { Rng } from "../random.ts";
-import { type Action, type Plan, SECRET_CHANGES, type TimedAction } from "./plan.ts";
+import { type Action, passwordSourceName, type Plan, SECRET_CHANGES, type TimedAction } from "./plan.ts";
 
 /** Fraction of plans that use connection Secrets. */
 const SHARE = 0.3;
@@ -34,6 +34,39 @@ export function drawSecrets(plan: Plan, names: readonly string[]): Plan {
     cloud: { ...plan.cloud, ...(always ? { passwords: "always" as const } : {}) },
     actions: [...plan.actions, ...actions].sort((a, b) => a.at - b.at),
   };
+}
+
+/** Lets some resources take their password from a Secret, which changes, breaks and disappears. */
+export function drawPasswordSources(plan: Plan): Plan {
+  const rng = new Rng(plan.seed, "password sources");
+  const names = plan.actions.flatMap((a) => a.do === "create" && a.spec.connectionSecretRef ? a.name : []);
+  if (names.length === 0 || !rng.chance(0.5)) return plan;
+  const chosen = [...new Set(names)].filter(() => rng.chance(0.7));
+  const ref = (name: string) => ({ passwordSecretRef: { name: passwordSourceName(name) } });
+  const actions = plan.actions.map((a) =>
+    a.do === "create" && chosen.includes(a.name) && rng.chance(0.7)
+      ? { ...a, spec: { ...a.spec, ...ref(a.name) } }
+      : a
+  );
+  for (const name of chosen) {
+    // Use few values, so that a source sometimes returns to an earlier one.
+    const valid = () => ({ do: "passwordSource", name, value: `chosen-${name}-${rng.int(1, 3)}!` } as const);
+    if (rng.chance(0.7)) actions.push({ at: 0, ...valid() });
+    for (let n = rng.int(1, 8); n > 0; n--) {
+      const action = rng.pick<Action>([
+        valid(),
+        valid(),
+        valid(),
+        { ...valid(), value: `broken-${name}\n` },
+        { ...valid(), unlabeled: true },
+        { do: "passwordSource", name },
+        { do: "edit", name, change: ref(name) },
+        { do: "edit", name, change: { passwordSecretRef: undefined } },
+      ]);
+      actions.push({ at: rng.int(0, plan.chaosMs), ...action });
+    }
+  }
+  return { ...plan, actions: actions.sort((a, b) => a.at - b.at) };
 }
 
 function drawSpec(rng: Rng): ExternalDatabaseSpec {

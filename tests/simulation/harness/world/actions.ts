@@ -20,6 +20,7 @@ import {
   type Action,
   type ConsoleChange,
   keyOf,
+  passwordSourceName,
   type SECRET_CHANGES,
   type Skips,
   type TimedAction,
@@ -203,6 +204,12 @@ function act(world: PlannedWorld, action: Action): void {
     }
     case "secret":
       return tamperWithSecret(world, store.get(key), action.change);
+    case "passwordSource":
+      return kube.secrets.putPassword(
+        { ...key, name: passwordSourceName(action.name) },
+        action.value,
+        !action.unlabeled,
+      );
     case "breakWatches":
       return kube.breakWatches();
     case "silenceWatches":

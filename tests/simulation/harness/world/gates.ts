@@ -55,6 +55,11 @@ export function gatedSecrets(inner: Secrets, gate: Gate): Secrets {
     get: (key, o) => gate.call(`kube get Secret ${key.name}`, () => inner.get(key, o)),
     list: (request) => gate.call("kube list Secrets", () => inner.list(request)),
     watch: (request) => gatedWatch(inner, gate, request),
+    passwordSources: {
+      get: (key, o) => gate.call(`kube get Secret ${key.name}`, () => inner.passwordSources.get(key, o)),
+      list: (request) => gate.call("kube list password Secrets", () => inner.passwordSources.list(request)),
+      watch: (request) => gatedWatch(inner.passwordSources, gate, request),
+    },
     create: (secret, o) =>
       gate.call(`kube create Secret ${secret.metadata.name}`, () => inner.create(secret, o)),
     patch: (key, operations, o) =>

@@ -9,6 +9,7 @@ import { HEALTHY_CLUSTER, SimulatedKube } from "../../../support/kube/faults.ts"
 import { SimulatedLease } from "../../../support/kube/lease.ts";
 import { KubeStore } from "../../../support/kube/store.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
+import { takingChosenPasswords } from "../../../support/overlay.ts";
 import { SimulatedTransfers } from "../../../support/transfers/transfers.ts";
 import { END_OF_RUN, World, type WorldParts } from "../../../support/world.ts";
 import { ACCOUNT } from "../oracles/observed.ts";
@@ -223,7 +224,7 @@ export class PlannedWorld extends World {
         },
         makeOperator: this.options.makeOperator,
         wrapProvider: (provider) => {
-          const wrapped = this.options.wrapProvider?.(provider) ?? provider;
+          const wrapped = takingChosenPasswords(this.options.wrapProvider?.(provider) ?? provider);
           return this.transfers?.wrap(wrapped) ?? wrapped;
         },
         observers: [this.observer, {

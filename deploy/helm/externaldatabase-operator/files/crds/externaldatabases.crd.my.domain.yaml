@@ -362,6 +362,28 @@ spec:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^(type|provider|host|port|database|username|password|uri|jdbc-uri|direct-uri|sslmode|owner|ca\\.crt|pending-password|__proto__)$")))
                           message: the keys type, provider, host, port, database, username, password, uri, jdbc-uri, direct-uri, sslmode, owner, ca.crt, pending-password, __proto__ are reserved for the operator. Use another, such as DB_PASSWORD
                           optionalOldSelf: true
+                passwordSecretRef:
+                  description: Takes the main user's password from a Secret of yours, instead of generating one. A new value there is a rotation. The operator never writes that Secret. It cannot be combined with rotation. Only for the postgres and mysql providers.
+                  type: object
+                  properties:
+                    name:
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                          message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
+                          optionalOldSelf: true
+                      description: "Name of the Secret, in the resource's namespace. It must have the label db.my.domain/password: \"true\"."
+                    key:
+                      description: "Key that holds the password, which has 1 to 255 printable ASCII characters. Default: password."
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[\\w.-]{1,253}$"))
+                          message: a key must have up to 253 letters, digits, hyphens, underscores and dots, such as DATABASE_URL
+                          optionalOldSelf: true
+                  required:
+                    - name
                 users:
                   description: Up to eight additional database users, each with its own connection Secret. Removing a user or changing its access disables its logins and ends its sessions, but drops no object. Only for the postgres and mysql providers.
                   maxItems: 8
@@ -477,6 +499,28 @@ spec:
                               - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^(type|provider|host|port|database|username|password|uri|jdbc-uri|direct-uri|sslmode|owner|ca\\.crt|pending-password|__proto__)$")))
                                 message: the keys type, provider, host, port, database, username, password, uri, jdbc-uri, direct-uri, sslmode, owner, ca.crt, pending-password, __proto__ are reserved for the operator. Use another, such as DB_PASSWORD
                                 optionalOldSelf: true
+                      passwordSecretRef:
+                        description: Takes the user's password from a Secret of yours, as spec.passwordSecretRef does.
+                        type: object
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 253
+                            x-kubernetes-validations:
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                                message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
+                                optionalOldSelf: true
+                            description: "Name of the Secret, in the resource's namespace. It must have the label db.my.domain/password: \"true\"."
+                          key:
+                            description: "Key that holds the password, which has 1 to 255 printable ASCII characters. Default: password."
+                            type: string
+                            maxLength: 253
+                            x-kubernetes-validations:
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[\\w.-]{1,253}$"))
+                                message: a key must have up to 253 letters, digits, hyphens, underscores and dots, such as DATABASE_URL
+                                optionalOldSelf: true
+                        required:
+                          - name
                     required:
                       - name
                       - access
@@ -1560,6 +1604,14 @@ spec:
                 !has(self.spec.rotation.overlap) ||
                 !has(self.spec.username) && (!has(self.spec.users) || self.spec.users.all(a, !has(a.username)))
               message: spec.rotation.overlap changes the username with each rotation, so it cannot be combined with spec.username or spec.users[].username. Remove one of them
+              fieldPath: .spec.rotation
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.rotation) ||
+                !has(self.spec.passwordSecretRef) && (!has(self.spec.users) || self.spec.users.all(a, !has(a.passwordSecretRef)))
+              message: spec.rotation generates passwords, so it cannot be combined with spec.passwordSecretRef or spec.users[].passwordSecretRef. Remove one of them
               fieldPath: .spec.rotation
               optionalOldSelf: true
             - rule: |-

@@ -1,0 +1,32 @@
+/**
+ * Decides when to read the Secret in a user's `passwordSecretRef` (its *source*), and reports a source that is of no
+ * use. Each query refers to the user in `ctx.secret`.
+ *
+ * @module
+ */
+import { NEVER, NOW } from "../../util/clock.ts";
+import { equal } from "../../util/equal.ts";
+import type { Context } from "../context.ts";
+import { passwordSourceOf } from "../model/users.ts";
+import type { SourceRead } from "../stores/secret_store.ts";
+import { pollMs } from "./deadlines.ts";
+
+/** Returns the last read of the source that the spec names now, if there was one. */
+export function sourceRead({ object, secret: { user, sourceRead: read } }: Context): SourceRead | undefined {
+  return read !== undefined && equal(read.source, passwordSourceOf(object, user)) ? read : undefined;
+}
+
+/** Returns when the source must be read again, in monotonic milliseconds. */
+export function sourceDueAt(ctx: Context): number {
+  const { object, view: { passwordSources }, secret: { user, published } } = ctx;
+  const source = passwordSourceOf(object, user);
+  if (source === undefined) return NEVER;
+  const read = sourceRead(ctx);
+  if (read === undefined || published.invalid) return NOW;
+  const poll = read.at + pollMs(ctx);
+  if (!passwordSources?.listed) return poll;
+  const watched = passwordSources.versionOf(object.metadata.namespace, source.name);
+  if (watched === read.version) return NEVER;
+  // A watch that has reported nothing since the read is lagging.
+  return watched === read.watched ? poll : NOW;
+}
