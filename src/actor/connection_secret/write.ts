@@ -9,7 +9,7 @@
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
 import { type Context, forSecret } from "../../resource/context.ts";
-import { isComplete } from "../../resource/model/connection_secret.ts";
+import { isComplete, type ObservedSecret } from "../../resource/model/connection_secret.ts";
 import { wasTakenOver } from "../../resource/model/policies.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
 import {
@@ -114,7 +114,7 @@ async function write(
   const { ctx } = context;
   const { object, view, secret: store } = ctx;
   const { user, access } = loginOf(object, store.user);
-  const previousName = store.published.observed?.kind === "ours" ? store.published.observed.name : undefined;
+  const previousName = publishedSecretName(store.published.observed);
   const { existing, held } = await readSecrets(context, name);
   // Cache what was just read, so that the Ready condition is accurate even if the write fails.
   store.published.put(summarizeOwn(existing, object, user, false), view.now);
@@ -151,6 +151,10 @@ async function write(
   requireUnaltered(ctx, isRewritten ? secret : undefined, stored);
   store.putSourceRead(chosen?.read);
   return [published, pending];
+}
+
+function publishedSecretName(observed: ObservedSecret | undefined): string | undefined {
+  return observed?.kind === "ours" ? observed.name : undefined;
 }
 
 /** Deletes an earlier resource's Secret, so that pods wait instead of starting with another database's credentials. */

@@ -9,7 +9,7 @@ import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
 import { mergeStatus } from "../../../api/status.ts";
 import { commitsInBucket, type OpenTransfer } from "../../../api/transfer.ts";
 import { isLiveSide } from "../../../providers/database.ts";
-import { decidingDatabaseOf, ProviderError } from "../../../providers/provider.ts";
+import { type Database, decidingDatabaseOf, ProviderError } from "../../../providers/provider.ts";
 import type { Observation } from "../../../resource/model/database.ts";
 import { replacedWindowSeconds } from "../../../resource/model/replaced.ts";
 import { stopsWriters } from "../../../resource/model/transfer.ts";
@@ -74,21 +74,18 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   const { kind, source, target, dataTime } = transfer;
   const cleaningUp = { phase: "CleaningUp", next: "Complete" } as const;
   if (commitsInBucket(kind)) return void await advance(run, transfer, cleaningUp);
-  const hasMoved = kind === "Recovery" ||
-    (kind === "Move" && object.status?.providerId === source.providerId);
+  const { providerId } = object.status ?? {};
+  const hasMoved = kind === "Recovery" || (kind === "Move" && providerId === source.providerId);
   const observation = await finishTarget(run, transfer).catch(
     giveUpIfAbandoned(run, transfer, "new database"),
   );
-  if (observation === undefined || !(hasMoved || object.status?.providerId === target)) {
+  if (observation === undefined || !(hasMoved || providerId === target)) {
     return void await advance(run, transfer, cleaningUp);
   }
   const database = observation.kind === "present" ? observation.database : undefined;
   const endpoint = hasMoved ? database?.endpoint ?? await addressOfLostTarget(run, transfer) : undefined;
-  const skips = database === undefined ? {} : await recordRestored(run, transfer, database);
   const status: ExternalDatabaseStatus = {
-    ...(kind === "Recovery" && database
-      ? mergeStatus(recoveredStatus(stores.context(), database), skips)
-      : skips),
+    ...(database && await recordOrigin(run, transfer, database)),
     providerId: target,
     // Beside the new ID, the old endpoint would make the old server look like a replacement of the new one.
     ...(endpoint !== undefined && { endpoint }),
@@ -100,6 +97,18 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   if (observation.kind !== "gone") storeRead(run, observation);
   // The poll shows that the old database is out of use, and the next move is placed by the servers' counts.
   if (hasMoved) env.requestPoll();
+}
+
+/** Returns what the status says about the origin of the data that a restore or a recovery has committed. */
+async function recordOrigin(
+  run: OperationRun,
+  transfer: OpenTransfer,
+  database: Database,
+): Promise<ExternalDatabaseStatus> {
+  const skips = await recordRestored(run, transfer, database);
+  return transfer.kind === "Recovery"
+    ? mergeStatus(recoveredStatus(run.stores.context(), database), skips)
+    : skips;
 }
 
 /** Returns the address that a move's old database has recorded for the new server. */
