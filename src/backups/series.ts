@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { TAG } from "../api/constants.ts";
 import { keyText } from "../api/schema.ts";
 import type { ListedObject } from "./bucket.ts";
 import { DISMISSAL, END_MARKER, FILES, type Folder, type Series, timeInBackupId } from "./layout.ts";
@@ -106,11 +107,14 @@ export function contentsOf(
   return contents.map((each) => each.origin === "previous" ? withHeirs(each, contents) : each);
 }
 
-/** Gives each backup of a previous cluster the tags of this cluster's next backup or end marker. */
+/** Gives each backup of a previous cluster the tags of this cluster's next backup or marker. */
 function withHeirs(previous: SeriesContents, all: readonly SeriesContents[]): SeriesContents {
-  const own = all.filter(({ origin }) => origin === "own").flatMap(({ backups, ended }) => [
+  const own = all.filter(({ origin }) => origin === "own").flatMap((
+    { cluster, backups, ended, dismissals },
+  ) => [
     ...backups.map(({ dataTime, database }) => ({ time: dataTime, tags: database.tags })),
     ...(ended === undefined ? [] : [ended]),
+    ...dismissals.filter(({ tags }) => tags[TAG.cluster] === cluster),
   ]).sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
   const backups = previous.backups.map((backup) => {
     // An end marker is never dated before the second in which the last backup began.

@@ -6,9 +6,9 @@
 import { type ClassBackupsStatus, MAX_PATHS } from "../../api/backup_schema.ts";
 import { TAG } from "../../api/constants.ts";
 import { firstIdOf, recordedFirstId, serverOf } from "../../api/provider_id.ts";
-import { keyText } from "../../api/schema.ts";
+import { type ExternalDatabase, keyText } from "../../api/schema.ts";
 import type { Catalog } from "../../backups/catalog.ts";
-import { databaseKeyOf, FILES } from "../../backups/layout.ts";
+import { databaseKeyOf, END_MARKER, FILES, placeOf, timeInBackupId } from "../../backups/layout.ts";
 import { isTrusted, isUnended, lastBackupTime, type SeriesContents } from "../../backups/series.ts";
 import { lastRecovery } from "../../providers/database.ts";
 import { rfc3339 } from "../../util/clock.ts";
@@ -69,15 +69,26 @@ export function survey(
 /** Returns the entries of `previousClusters` that have written nothing to a listed bucket. */
 export function missingClusters({ scope, inventory, resources }: SweepOptions, catalog: Catalog): string[] {
   const live = liveDatabases(inventory);
-  // A rebuilt cluster can have the lost one's ID, so the backups of its new databases prove nothing.
-  const isNewHere = ({ origin, databaseKey }: SeriesContents) => {
-    const database = inventory.get(live.get(databaseKey) ?? "");
-    if (origin !== "own" || database === undefined) return false;
-    const wasTakenOver = TAG.undeletedFrom in database.tags || lastRecovery(database) !== undefined;
-    return !wasTakenOver && resources.isKnown(database.tags[TAG.uid] ?? "");
+  // A rebuilt cluster can have the lost one's ID, so the backups that it may have taken itself prove nothing.
+  const isEarlier = (series: SeriesContents) => {
+    if (series.origin !== "own") return true;
+    const database = inventory.get(live.get(series.databaseKey) ?? "");
+    if (database === undefined) return !catalog.has(series, END_MARKER);
+    if (lastRecovery(database) !== undefined) return true;
+    const owner = resources.latest(database.tags[TAG.uid] ?? "");
+    if (owner === undefined) return database.state !== "Locked";
+    return TAG.undeletedFrom in database.tags && hasBackupBefore(catalog, series, owner);
   };
-  const found = new Set(catalog.all.filter((each) => !isNewHere(each)).map(({ cluster }) => cluster));
+  const found = new Set(catalog.all.filter(isEarlier).map(({ cluster }) => cluster));
   return scope.recovery?.previousClusters?.filter((id) => !found.has(id)) ?? [];
+}
+
+function hasBackupBefore(catalog: Catalog, series: SeriesContents, { metadata }: ExternalDatabase): boolean {
+  return catalog.objectsOf(series).keys().some((key) => {
+    const place = placeOf(key);
+    return place && "id" in place &&
+      Date.parse(timeInBackupId(place.id)) < Date.parse(metadata.creationTimestamp ?? "");
+  });
 }
 
 function otherClusters(catalog: Catalog, require: Require): Survey["otherClusters"] {

@@ -65,6 +65,11 @@ export async function recover(invocation: Invocation): Promise<number> {
   if (attempts.planned.size > attempts.failures.size && !invocation.restart) {
     invocation.print("Restart the applications, so that they read their Secrets again.");
   }
+  if (attempts.planned.size > 0 && survey.resources.length > attempts.planned.size) {
+    invocation.print(
+      "Note: The other databases are unchanged, even if their server went back to a snapshot.",
+    );
+  }
   return printSummary(invocation, survey, attempts) ? 0 : 1;
 }
 

@@ -30,7 +30,8 @@ export function backupsExist(ctx: Context): ConditionValue | undefined {
     return no(
       "AwaitingRecovery",
       `Database ${quote(outdated.id)} was replaced by one that has backups, but is on no listed server. ` +
-        "To recover that, ask an administrator to remove the older one's server from the class until the recovery ends. " +
+        "To recover that, ask an administrator to remove the older one's server from the class, restore only this " +
+        "resource, and list the server again. Meanwhile, kubectl edb recover would roll back its other databases. " +
         "To use the older data instead, set spec.providerId to its ID.",
     );
   }
@@ -90,8 +91,13 @@ export function backupObstacle(ctx: Context, lost: readonly LostDatabase[]): str
   if (newest === undefined) {
     return "They cannot be read. Ask an administrator to check the class's ageIdentity and its condition BackupsReady.";
   }
-  const { database } = newest;
+  const { database, heirTags } = newest;
   const className = quote(database.tags[TAG.className] ?? "");
-  return otherTenant(ctx, database, ctx.view.class.recovery, true) ??
+  return otherTenant(
+    ctx,
+    { ...database, tags: { ...database.tags, ...heirTags } },
+    ctx.view.class.recovery,
+    true,
+  ) ??
     `To recover it, delete this resource and apply it with the className ${className}.`;
 }

@@ -93,7 +93,7 @@ export function laterClusterAdvice({ view }: Context, clusters: readonly LaterCl
   return `Another cluster has backed up, purged or skipped this database since its newest restore point: ` +
     `${
       named.join(", ")
-    }. If that cluster is lost and this one replaces it, an administrator must add its ID to ` +
+    }. If such a cluster is lost and this one replaces it, an administrator must add its ID to ` +
     `recovery.previousClusters in class ${quote(view.class.name)}.`;
 }
 

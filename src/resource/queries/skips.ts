@@ -85,6 +85,9 @@ export function unrecordedDismissals(ctx: Context): Dismissed[] {
   const situation = situationOf(ctx);
   return situation.lost.flatMap((lost): Dismissed[] => {
     if (isSkippedInBucket(lost, situation) || hasOnlyCopyOfRestore(ctx, lost)) return [];
+    // A new marker would replace the one that keeps a previous cluster's backups with another tenant.
+    const tags = lost.newest?.heirTags;
+    if (tags && !belongsTo(situation.tenant, { tags, recovery: situation.class.recovery })) return [];
     if (isSkipped(lost, situation)) return [{ lost, reason: "Skipped" }];
     return hasRecreated(ctx.object, lost) && !isRestoredOrReplaced(lost)
       ? [{ lost, reason: "Replaced" }]

@@ -173,3 +173,56 @@ lossTest(
     await exitsWith(0, rig);
   },
 );
+
+lossTest(
+  "a rebuilt cluster with the same ID notices a mistyped prefix, although a server has survived",
+  async (rig) => {
+    const { world } = rig;
+    world.waive("await-recovery", "The operator cannot know of the backups");
+    rig.edit({ deletionPolicy: "Retain" });
+    await world.delete("orders");
+    world.kube.recreateNamespace("default");
+    const recovery = { previousClusters: [world.kube.clusterId] };
+    // Jobs reach only one bucket, so the earlier objects leave it instead.
+    const { objects } = rig.transfers.bucket;
+    const earlier = [...objects];
+    objects.clear();
+    rig.configure({ url: "s3://bucket/another" }, { recovery });
+    await world.run(SWEEP);
+    // Neither the survivor's new backups nor those of a deleted database show that the URL is right.
+    await rig.backedUp("orders", { deletionPolicy: "Retain" });
+    await rig.backedUp("brief");
+    await world.delete("brief");
+    await exitsWith(1, rig);
+    for (const [key, object] of earlier) objects.set(key, object);
+    rig.configure({}, { recovery });
+    await exitsWith(0, rig);
+  },
+);
+
+lossTest(
+  "a previous cluster's backups stay with the tenant that restored one into a new database",
+  async (rig, backup) => {
+    const { world } = rig;
+    world.waive("await-recovery", "The operator cannot know of the backups");
+    rig.edit({ recoveryWindow: "0s" });
+    rig.loseAll().crash();
+    rig.configure({}, { backups: undefined });
+    await world.run(SWEEP);
+    rig.start();
+    await world.available("orders");
+    rig.list(0);
+    assertEquals(await follow(rig, await exitsWith(1, rig)), backup);
+    await world.run(SWEEP);
+    await world.delete("orders");
+    world.kube.recreateNamespace("default");
+    rig.create();
+    await rig.waits();
+    assertStringIncludes(world.message("orders"), "namespaceMatch");
+    await followSkipAdvice(world, "orders");
+    await world.available("orders");
+    await world.run(SWEEP);
+    assertEquals(rig.listed().includes(backup), false);
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Refused");
+  },
+);

@@ -41,6 +41,7 @@ Deno.test("the status has only the top-level fields that are meant for users", (
     "policies",
     "providerId",
     "providerState",
+    "recoveryBlock",
     "recoveryPoint",
     "recoveryProblem",
     "restorePoints",

@@ -154,6 +154,10 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
   },
   Creating: {
     "storingPassword requesting recordingId provisioning": { steps: [create(SECRET)] },
+    awaitingPassword: {
+      steps: [create({ ...SECRET, passwordSecretRef: { name: "vault" } })],
+      fix: [(w) => w.secrets.store.putPassword({ namespace: "default", name: "vault" }, "from the vault")],
+    },
     "failed.recordingIntent failed.deleting failed.awaitingDeletion failed.confirmingAbsence failed.clearingId":
       { steps: [...provisioning, change({ state: "Failed" })], creates: 2 },
     [transferring("accepting preparing starting filling committing finishing cleaningUp")]: {

@@ -11,6 +11,7 @@ import { FakeClasses } from "../../support/kube/classes.ts";
 import { SimulatedRepairs } from "../../support/repairs.ts";
 import { SimulatedTransfers } from "../../support/transfers/transfers.ts";
 import { type Process, World } from "../../support/world.ts";
+import { takingChosenPasswords } from "../../support/overlay.ts";
 import { aroundChanges } from "../../support/provider_calls.ts";
 
 /**
@@ -51,7 +52,7 @@ export class RestartWorld extends World {
   /** Kills the operator and starts a new one. */
   restartProcess(): void {
     const provider = this.repairs.wrap(
-      this.transfers.wrap(createSimulatedProvider(this.cloud, { clock: this.clock })),
+      this.transfers.wrap(takingChosenPasswords(createSimulatedProvider(this.cloud, { clock: this.clock }))),
     );
     const named = (database: Database) => ({
       ...database,
