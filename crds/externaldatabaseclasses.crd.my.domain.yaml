@@ -133,7 +133,7 @@ spec:
                           description: Name of the Secret.
                       required:
                         - name
-                      description: Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and ageIdentity, and optionally AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.
+                      description: Secret with the key ageIdentity, and either AWS_ROLE_ARN or both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. It can also have AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.
                     interval:
                       description: "Time between two scheduled backups of a database. Default: 24h."
                       type: string

@@ -88,7 +88,7 @@ async function memory(megabytes: number): Promise<string[][]> {
   await buildBundle(`${path}/app`);
   const opened = stack.adopt(await openBucket(bucket.url, directSecret), (opened) => opened.close());
   const sourceBytes = megabytes * 1e6;
-  const env = opened.streamerEnv({ direction: "upload", folder: "memory", sourceBytes });
+  const env = await opened.streamerEnv({ direction: "upload", folder: "memory", sourceBytes });
   const streamer = new Deno.Command(Deno.execPath(), {
     args: ["run", ...streamerFlags([path]), `--allow-read=${path}`, `${path}/app/main.ts`, "stream"],
     env: { ...env, STREAM_DIR: path, RESULT_FILE: `${path}/result`, DENO_DIR: "/dev/null/cache" },

@@ -34,7 +34,7 @@ export const classBackupsSchema = z.object({
     "Where the backups are stored, as s3://bucket/prefix. With the flag --local-jobs, a file:// URL also works.",
   ),
   secretRef: classSecretRefSchema.describe(
-    "Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and ageIdentity, and optionally AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.",
+    "Secret with the key ageIdentity, and either AWS_ROLE_ARN or both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. It can also have AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.",
   ),
   interval: intervalSchema.optional().describe(
     `Time between two scheduled backups of a database. Default: ${BACKUP_DEFAULTS.interval}.`,

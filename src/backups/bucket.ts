@@ -14,7 +14,7 @@ import type { DumpDigests } from "./manifest.ts";
  *
  * - `absent`: the object does not exist. A missing bucket is `unavailable`.
  * - `unreadable`: no listed key opens the document, or it is cut, changed, too large, or was written for another path.
- *   Or it was archived, or stored with a key that only its writer has.
+ *   Or it was archived, or stored with a key that only its writer has, or no session policy can name its path.
  * - `unavailable`: anything else, such as an outage or a denied request. A write may have taken effect.
  */
 export class BucketError extends Error {
@@ -71,11 +71,16 @@ export interface Bucket {
   delete(key: string, signal: AbortSignal): Promise<void>;
   /** Discards the parts of the unfinished uploads of a backup's dump. */
   abortUploads(folder: string, signal: AbortSignal): Promise<void>;
-  /** Returns the environment of a streamer. It holds the bucket's keys, and is never logged. */
-  streamerEnv(task: StreamTask): Readonly<Record<string, string>>;
+  /** Returns the environment of a streamer. It holds keys, and is never logged. With a role, each call begins a session. */
+  streamerEnv(task: StreamTask): Promise<Readonly<Record<string, string>>>;
+  /** Returns a warning if the last streamer's keys expire before a Job's deadline. */
+  warning(): string | undefined;
   /** Closes idle connections. */
   close(): void;
 }
+
+/** Reads a variable of the operator's environment. */
+export type Environment = (name: string) => string | undefined;
 
 /**
  * Opens the bucket at a class's `spec.backups.url`, without a request. `secret` is the decoded data of its Secret.

@@ -5,7 +5,7 @@
  */
 import type { PodSettings } from "../kube/jobs_port.ts";
 import type { Clock } from "../util/clock.ts";
-import type { OpenBucket } from "./bucket.ts";
+import type { Environment, OpenBucket } from "./bucket.ts";
 
 /** The flags that say how the operator runs Jobs. */
 export interface JobFlags {
@@ -28,18 +28,18 @@ const PROXY_VARIABLES = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY"]
 /**
  * Returns an {@linkcode OpenBucket} that loads its libraries on first use.
  *
- * @param env Reads the operator's environment, whose proxy settings each streamer gets.
+ * @param env Reads the operator's environment, which has its web identity, and the proxy settings for each streamer.
  */
 export function bucketOpener(
   { localJobs, jobNamespace, jobPod }: JobFlags,
   clock: Clock,
-  env: (name: string) => string | undefined = () => undefined,
+  env: Environment = () => undefined,
 ): OpenBucket {
   const open: OpenBucket = async (url, secret) => {
     const { openEncryptedBucket } = await import("./encryption/bucket.ts");
-    const bucket = await openEncryptedBucket(url, secret, clock);
+    const bucket = await openEncryptedBucket(url, secret, clock, env);
     const proxy = Object.fromEntries(PROXY_VARIABLES.filter(env).map((name) => [name, env(name)!]));
-    return { ...bucket, streamerEnv: (task) => ({ ...proxy, ...bucket.streamerEnv(task) }) };
+    return { ...bucket, streamerEnv: async (task) => ({ ...proxy, ...await bucket.streamerEnv(task) }) };
   };
   if (localJobs) return open;
   if (jobNamespace === undefined) return noBuckets;

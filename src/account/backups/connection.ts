@@ -196,7 +196,7 @@ export class BucketConnection {
       await this.#readProbe(catalog);
       this.isDown = false;
       for (const queue of Object.values(this.#queues)) queue.resume();
-      if (!this.#isTested) await this.#test(catalog).catch((error: unknown) => this.fail(error));
+      await this.#test(catalog).catch((error: unknown) => this.fail(error));
       return catalog;
     } catch (error) {
       this.isDown = true;
@@ -217,8 +217,16 @@ export class BucketConnection {
     return { catalog, reader: new ResourceReader(catalog, this.#queues, resources, this.signal) };
   }
 
+  /** Checks that a Job can get keys, and that the bucket takes writes, unless that is known. */
   async #test(catalog: Catalog): Promise<void> {
-    await catalog.bucket.write(`${catalog.cluster}/${PROBE}`, {}, this.signal);
+    const { bucket, cluster } = catalog;
+    const probe = `${cluster}/${PROBE}`;
+    // A warning must end soon after its fix, even if no Job is due.
+    if (!this.#isTested || bucket.warning() !== undefined) {
+      await bucket.streamerEnv({ direction: "upload", folder: probe, sourceBytes: 0 });
+    }
+    if (this.#isTested) return;
+    await bucket.write(probe, {}, this.signal);
     await this.#readProbe(catalog);
     this.#isTested = true;
     this.#mayDelete = false;

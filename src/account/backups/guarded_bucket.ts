@@ -58,10 +58,11 @@ export function guardedBucket(bucket: Bucket, cluster: string, clock: Clock, fen
     write: (key, value, signal) => change(key, signal, (s) => bucket.write(key, value, s)),
     delete: (key, signal) => change(key, signal, (s) => bucket.delete(key, s)),
     abortUploads: (folder, signal) => change(folder, signal, (s) => bucket.abortUploads(folder, s)),
-    streamerEnv(task) {
+    async streamerEnv(task) {
       if (task.direction === "upload") requireOwn(task.folder);
-      return bucket.streamerEnv(task);
+      return await bucket.streamerEnv(task);
     },
+    warning: () => bucket.warning(),
     close: () => bucket.close(),
   };
 }

@@ -37,8 +37,8 @@ export interface BucketReport {
   readonly createProblem: string | undefined;
   /** Why nothing can be removed. */
   readonly expiryProblem: string | undefined;
-  /** Set if the folder will reach its limit. */
-  readonly warning: string | undefined;
+  /** What will make backups fail later, such as a folder that will reach its limit. */
+  readonly warnings: readonly string[];
   /** The folders that have a manifest, but no usable backup. */
   readonly unreadable: readonly string[];
   readonly survey: Survey | undefined;
@@ -115,6 +115,7 @@ export class BackupKeeper {
     } = this.#connection ?? {};
     const outage = opened?.catalog.isFullyListed ? undefined : problem;
     const databases = [...this.options.resources.own()].filter((each) => whyUnwanted(each) === undefined);
+    const warnings = [limitWarning(this.settings, databases.length), opened?.catalog.bucket.warning()];
     return {
       url: this.settings.url,
       isListed: opened?.catalog.isListed === true,
@@ -122,7 +123,7 @@ export class BackupKeeper {
       problem: problem ?? limitProblem(ownObjects),
       createProblem: isDown ? outage : othersProblem,
       expiryProblem,
-      warning: limitWarning(this.settings, databases.length),
+      warnings: warnings.filter((each) => each !== undefined),
       unreadable: unreadable.map(({ folder }) => folder),
       survey,
       missingClusters,

@@ -4,8 +4,16 @@
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
-import { type Bucket, BucketError, type ListedObject, MAX_OBJECTS, type ObjectList } from "../bucket.ts";
-import { locationOf } from "../store/location.ts";
+import {
+  type Bucket,
+  BucketError,
+  type Environment,
+  type ListedObject,
+  MAX_OBJECTS,
+  type ObjectList,
+} from "../bucket.ts";
+import type { Role } from "../role/role.ts";
+import { locationOf, roleArnOf } from "../store/location.ts";
 import { openStore } from "../store/open.ts";
 import type { StreamerConfig } from "../streamer/streamer.ts";
 import { openDocument, sealDocument } from "./documents.ts";
@@ -22,8 +30,10 @@ export async function openEncryptedBucket(
   url: string,
   secret: Readonly<Record<string, string>>,
   clock: Clock,
+  env: Environment,
 ): Promise<Bucket> {
-  const location = locationOf(url, secret);
+  const role = await roleOf(url, secret, clock, env);
+  const location = locationOf(url, secret, role && (() => role.ownKeys()));
   const keys = await parseKeys(secret.ageIdentity);
   const store = await openStore(location, clock, retryBriefly(clock));
   return {
@@ -33,14 +43,29 @@ export async function openEncryptedBucket(
     write: async (key, value, signal) => store.put(key, await sealDocument(key, value, keys), signal),
     delete: (key, signal) => store.delete(key, signal),
     abortUploads: (folder, signal) => store.abortUploads(folder, signal),
-    streamerEnv(task) {
+    async streamerEnv(task) {
+      const ofJob = role ? { ...location, credentials: await role.jobKeys(task) } : location;
       const config: StreamerConfig = task.direction === "upload"
-        ? { ...task, location, recipient: keys.recipient }
-        : { ...task, location, identities: keys.identities };
+        ? { ...task, location: ofJob, recipient: keys.recipient }
+        : { ...task, location: ofJob, identities: keys.identities };
       return { STREAM_CONFIG: JSON.stringify(config) };
     },
+    warning: () => role?.warning,
     close: () => store.close(),
   };
+}
+
+/** Only a role loads the client for STS. */
+async function roleOf(
+  url: string,
+  secret: Readonly<Record<string, string>>,
+  clock: Clock,
+  env: Environment,
+): Promise<Role | undefined> {
+  const arn = url.startsWith("s3:") ? roleArnOf(secret) : undefined;
+  if (arn === undefined) return undefined;
+  const { Role } = await import("../role/role.ts");
+  return new Role(arn, url, env, clock);
 }
 
 async function collect(listed: AsyncIterable<ListedObject>): Promise<ObjectList> {

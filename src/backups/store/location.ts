@@ -6,6 +6,7 @@
 import { X509Certificate } from "node:crypto";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { AwsKeys } from "../../providers/aws-rds/call.ts";
 
 /** A prefix in an S3 bucket. */
 export interface S3Location {
@@ -16,7 +17,8 @@ export interface S3Location {
   readonly region: string;
   readonly endpoint: string | undefined;
   readonly ca: string | undefined;
-  readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string };
+  /** A function returns the current keys of a role. */
+  readonly credentials: AwsKeys | (() => Promise<AwsKeys>);
 }
 
 /** Where backups are stored. */
@@ -29,8 +31,30 @@ export function invalidKey(key: string, wanted: string): Error {
   );
 }
 
-/** Throws an error that names the invalid key. The class's schema has validated `url`. */
-export function locationOf(url: string, secret: Readonly<Record<string, string>>): Location {
+/** Returns the role that the Secret names in place of access keys, if any. Throws an error that names the invalid key. */
+export function roleArnOf(secret: Readonly<Record<string, string>>): string | undefined {
+  const arn = secret.AWS_ROLE_ARN?.trim();
+  if (!arn) return undefined;
+  if (secret.AWS_ACCESS_KEY_ID?.trim() || secret.AWS_SECRET_ACCESS_KEY?.trim()) {
+    throw new Error(
+      "The Secret of spec.backups has both a role and access keys. " +
+        "Remove either AWS_ROLE_ARN, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.",
+    );
+  }
+  if (/^arn:[a-z-]+:iam:[\w-]*:[\w-]*:role\/[!-~]+$/.test(arn)) return arn;
+  throw invalidKey("AWS_ROLE_ARN", "the ARN of a role, such as arn:aws:iam::123456789012:role/backups");
+}
+
+/**
+ * Throws an error that names the invalid key. The class's schema has validated `url`.
+ *
+ * @param roleKeys Takes the place of the Secret's access keys.
+ */
+export function locationOf(
+  url: string,
+  secret: Readonly<Record<string, string>>,
+  roleKeys?: () => Promise<AwsKeys>,
+): Location {
   const { protocol, hostname, pathname } = new URL(url);
   if (protocol === "file:") return { kind: "folder", path: resolve(fileURLToPath(url)) };
   const required = (key: string, isValid: (value: string) => boolean, wanted: string) => {
@@ -48,8 +72,12 @@ export function locationOf(url: string, secret: Readonly<Record<string, string>>
       "us-east-1",
     endpoint: optional("AWS_ENDPOINT_URL", isEndpoint, "a URL such as https://s3.example.com"),
     ca: optional("ca.crt", isCertificate, "a certificate in PEM format"),
-    credentials: {
-      accessKeyId: required("AWS_ACCESS_KEY_ID", isOneLine, "the ID of an access key for the bucket"),
+    credentials: roleKeys ?? {
+      accessKeyId: required(
+        "AWS_ACCESS_KEY_ID",
+        isOneLine,
+        "the ID of an access key, or set AWS_ROLE_ARN instead",
+      ),
       secretAccessKey: required("AWS_SECRET_ACCESS_KEY", isOneLine, "the secret of that access key"),
     },
   };

@@ -147,7 +147,7 @@ export class S3Store implements Store {
   }
 
   #request<T>(action: string, work: () => Promise<T>): Promise<T> {
-    return work().catch((error) => Promise.reject(explainS3Error(error, this.location.bucket, action)));
+    return work().catch((error) => Promise.reject(explainS3Error(error, this.location, action)));
   }
 }
 

@@ -5,7 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import { S3Client } from "@aws-sdk/client-s3";
-import { OPERATOR_NAME } from "../../api/constants.ts";
+import { SDK_SETTINGS } from "../../providers/aws_sdk.ts";
 import type { Clock } from "../../util/clock.ts";
 import { withDeadline } from "../../util/wait.ts";
 import type { S3Location } from "./location.ts";
@@ -48,28 +48,22 @@ export function isTransient(error: unknown): boolean {
 export function createS3Client(location: S3Location, clock: Clock, retry: Retry): S3Client {
   const { endpoint, region, credentials, ca } = location;
   const client = new S3Client({
+    ...SDK_SETTINGS,
     ...(endpoint !== undefined && { endpoint, forcePathStyle: true }),
     region,
-    credentials: { ...credentials },
-    maxAttempts: 1, // The SDK's retries are limited by their number, and not by time.
+    credentials: typeof credentials === "function"
+      // The function decides when to renew. The SDK calls it for each request only if the last keys seem expired.
+      ? async () => ({ ...await credentials(), expiration: new Date(0) })
+      : { ...credentials },
     requestHandler: createHandler(ca, clock) as never,
     expectContinueHeader: false,
     // Many other servers lack the newer checksums of AWS.
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
-    // The SDK would otherwise read these from the environment, config files and system information.
-    retryMode: "standard",
-    defaultsMode: "standard",
-    useDualstackEndpoint: false,
-    useFipsEndpoint: false,
+    // The SDK would otherwise read these from the environment and config files.
     useArnRegion: false,
     disableS3ExpressSessionAuth: true,
-    disableClockSkewCorrection: false,
-    authSchemePreference: [],
     sigv4aSigningRegionSet: [region],
-    ignoreConfiguredEndpointUrls: true,
-    defaultUserAgentProvider: () => Promise.resolve([[OPERATOR_NAME, "1"]]),
-    userAgentAppId: OPERATOR_NAME,
   });
   // A bucket with Object Lock refuses an upload without a checksum, and every server knows this one.
   client.middlewareStack.add((next) => (args) => {
@@ -81,6 +75,7 @@ export function createS3Client(location: S3Location, clock: Clock, retry: Retry)
     }
     return next(args);
   }, { step: "build" });
+  // The SDK's retries are limited by their number, and not by time.
   client.middlewareStack.add((next) => (args) => retry(() => next(args), isTransient), {
     step: "initialize",
   });

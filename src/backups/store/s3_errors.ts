@@ -7,22 +7,32 @@
 import { messageOf } from "../../util/text.ts";
 import { DeadlineError } from "../../util/wait.ts";
 import { BucketError } from "../bucket.ts";
+import type { S3Location } from "./location.ts";
 import { ConnectionError } from "./s3_client.ts";
 
 const SECRET = "in the Secret of spec.backups";
 const CHECK_SERVER = `check the S3 server, and AWS_ENDPOINT_URL ${SECRET}`;
+const CHECK_SESSION =
+  "check that the role allows sessions of 12 hours, and that its STS belongs to this S3 server";
 
 /** What S3 answers to a read of an object that is archived, or that its writer stored with a key of its own (SSE-C). */
 const SEALED = ["InvalidObjectState", "InvalidRequest"];
 
 /** Returns the error for a request that needs the IAM permission `action`. */
-export function explainS3Error(cause: unknown, bucket: string, action: string): BucketError {
+export function explainS3Error(
+  cause: unknown,
+  { bucket, credentials }: S3Location,
+  action: string,
+): BucketError {
   if (cause instanceof BucketError) return cause;
   if (action === "s3:GetObject" && cause instanceof Error && SEALED.includes(cause.name)) {
     const message = "An object of the backup is archived, or has another writer's key. Use another backup.";
     return new BucketError("unreadable", message, { cause });
   }
-  const [problem, fix] = cause instanceof ConnectionError ? unanswered(cause.cause) : answered(cause, action);
+  const hasRole = typeof credentials === "function" || credentials.sessionToken !== undefined;
+  const [problem, fix] = cause instanceof ConnectionError
+    ? unanswered(cause.cause)
+    : answered(cause, action, hasRole);
   return new BucketError("unavailable", `The bucket ${bucket} ${problem}. An administrator must ${fix}.`, {
     cause,
   });
@@ -43,23 +53,24 @@ function unanswered(cause: unknown): [string, string] {
   return [problem, `check the S3 server, any NetworkPolicy, and AWS_ENDPOINT_URL ${SECRET}`];
 }
 
-function answered(cause: unknown, action: string): [string, string] {
+function answered(cause: unknown, action: string, hasRole: boolean): [string, string] {
   const { name = "", $metadata } = cause as { name?: string; $metadata?: { httpStatusCode?: number } };
   const status = $metadata?.httpStatusCode;
   if (status === undefined) return [`could not complete ${action}: ${messageOf(cause)}`, CHECK_SERVER];
   const code = /^[A-Za-z]{1,64}$/.test(name) ? `${name}, ` : "";
-  return [`refused ${action} (${code}HTTP ${status})`, fixFor(name, status)];
+  return [`refused ${action} (${code}HTTP ${status})`, fixFor(name, status, hasRole)];
 }
 
-function fixFor(code: string, status: number): string {
+function fixFor(code: string, status: number, hasRole: boolean): string {
   switch (code) {
     case "NoSuchBucket":
       return "create the bucket, or correct spec.backups.url";
+    case "ExpiredToken":
     case "InvalidAccessKeyId":
     case "SignatureDoesNotMatch":
-      return `correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY ${SECRET}`;
+      return hasRole ? CHECK_SESSION : `correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY ${SECRET}`;
     case "AccessDenied":
-      return "allow that action for the access key";
+      return `allow that action for the ${hasRole ? "role" : "access key"}`;
     case "PermanentRedirect":
     case "AuthorizationHeaderMalformed":
       return `set AWS_REGION ${SECRET} to the bucket's region`;

@@ -180,7 +180,7 @@ function configured({ warnings: ofProvider, bucket, droppedFields = [] }: ClassS
   if (droppedFields.length > 0) {
     return [{ type, status: "False", reason: "CrdOutdated", message: outdatedCrdMessage(droppedFields) }];
   }
-  const warnings = bucket?.warning === undefined ? ofProvider : [...ofProvider ?? [], bucket.warning];
+  const warnings = bucket?.warnings.length ? [...ofProvider ?? [], ...bucket.warnings] : ofProvider;
   if (warnings === undefined) return [];
   return warnings.length === 0
     ? [{ type, status: "True", reason: "Configured", message: "The provider has no warnings" }]

@@ -5,6 +5,7 @@
  */
 import { RDSClient } from "@aws-sdk/client-rds";
 import { STSClient } from "@aws-sdk/client-sts";
+import { SDK_SETTINGS } from "../aws_sdk.ts";
 import { ProviderError } from "../provider.ts";
 import type { Transport } from "../transport.ts";
 import type { AwsKeys, Call } from "./call.ts";
@@ -71,21 +72,11 @@ export class AwsClients {
     const agent: [string, string][] = [["externaldatabase-operator", "1"]];
     if (caller !== undefined) agent.push(["caller", caller.replace(/[^A-Za-z0-9._-]/g, "-").slice(0, 50)]);
     return {
+      ...SDK_SETTINGS,
       ...(endpoint === undefined ? {} : { endpoint }),
       region: this.region,
-      maxAttempts: 1,
       requestHandler: createHandler(transport, onRequest, call) as never,
-      // Set these options explicitly. Otherwise the SDK reads them from config files and system information,
-      // which the operator's container has no permission to access.
-      retryMode: "standard",
-      useDualstackEndpoint: false,
-      useFipsEndpoint: false,
-      defaultsMode: "standard" as const,
-      authSchemePreference: [],
-      ignoreConfiguredEndpointUrls: true,
-      disableClockSkewCorrection: false,
       defaultUserAgentProvider: () => Promise.resolve(agent),
-      userAgentAppId: "externaldatabase-operator",
     };
   }
 }

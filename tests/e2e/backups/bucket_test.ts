@@ -66,12 +66,12 @@ async function contract(t: Deno.TestContext, storage: Storage, work: { path: str
     env: { WORK: work.path },
     streamerEnv,
   });
-  const upload = (folder: string, script: string) =>
-    program(script, bucket.streamerEnv({ direction: "upload", folder, sourceBytes: 1 }));
+  const upload = async (folder: string, script: string) =>
+    program(script, await bucket.streamerEnv({ direction: "upload", folder, sourceBytes: 1 }));
   const download = async (digests: DumpDigests, from: Bucket = bucket) => {
     await Deno.writeTextFile(`${work.path}/received`, "");
     const state = await runJob(
-      program(RECEIVE, from.streamerEnv({ direction: "download", folder: "b", digests })),
+      program(RECEIVE, await from.streamerEnv({ direction: "download", folder: "b", digests })),
     );
     return { ...state, received: await Deno.readFile(`${work.path}/received`) };
   };
@@ -125,7 +125,7 @@ async function contract(t: Deno.TestContext, storage: Storage, work: { path: str
   let digests!: DumpDigests;
 
   await t.step("a dump is uploaded without the identity, and both age and a streamer read it", async () => {
-    const request = upload("b", `${SEND}; touch complete`);
+    const request = await upload("b", `${SEND}; touch complete`);
     assert(!JSON.stringify(request).includes(secret.ageIdentity));
     const state = await runJob(request);
     assertEquals(state.phase, "Succeeded", state.message);
@@ -137,7 +137,7 @@ async function contract(t: Deno.TestContext, storage: Storage, work: { path: str
   });
 
   await t.step("a stream that merely ends leaves no object", async () => {
-    assertEquals((await runJob(upload("c", SEND))).phase, "Failed");
+    assertEquals((await runJob(await upload("c", SEND))).phase, "Failed");
     assertEquals(await list(bucket, "c/"), []);
     await bucket.abortUploads("c", signal);
     assertEquals(await storage.unfinished(), 0);
@@ -235,7 +235,7 @@ Deno.test("a bucket in a folder", async (t) => {
 
   await t.step("a killed upload leaves only parts, which can be discarded", async () => {
     {
-      using _ = await startJob(upload("c", `${SEND}; sleep 600`));
+      using _ = await startJob(await upload("c", `${SEND}; sleep 600`));
       await eventually("the upload begins", async () => await storage.unfinished() > 0, 180_000, 50);
     }
     assertEquals(await list(bucket, "c/"), []);
@@ -244,11 +244,13 @@ Deno.test("a bucket in a folder", async (t) => {
   });
 
   await t.step("the streamer ends if its peer fails before it opens the FIFO", async () => {
-    assertStringIncludes((await runJob(upload("c", "touch failed; exit 75"))).message!, "exit code 75");
+    assertStringIncludes((await runJob(await upload("c", "touch failed; exit 75"))).message!, "exit code 75");
   });
 
   await t.step("the streamer does not follow its peer's links", async () => {
-    const { phase } = await runJob(upload("c", 'ln -s "$WORK/sent" privileges; touch complete; : > dump'));
+    const { phase } = await runJob(
+      await upload("c", 'ln -s "$WORK/sent" privileges; touch complete; : > dump'),
+    );
     assertEquals(phase, "Failed");
     await assertFails(bucket.read("c/privileges.age", signal), "absent");
   });

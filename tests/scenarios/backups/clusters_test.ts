@@ -229,7 +229,7 @@ Deno.test("no change leaves the cluster's folder", async () => {
     await assertRejects(() => bucket.write(folder, {}, signal));
     await assertRejects(() => bucket.delete(folder, signal));
     await assertRejects(() => bucket.abortUploads(folder, signal));
-    assertThrows(() => bucket.streamerEnv({ direction: "upload", folder, sourceBytes: 0 }));
+    await assertRejects(() => bucket.streamerEnv({ direction: "upload", folder, sourceBytes: 0 }));
   }
   for (const id of ["", "..", "a/b"]) assertThrows(() => guardedBucket(open, id, clock, () => {}));
   assertEquals(fake.requests, []);

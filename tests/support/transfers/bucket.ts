@@ -84,7 +84,8 @@ export class FakeBucket {
       delete: (key, signal) => this.#request("delete", key, signal, () => void this.objects.delete(key)),
       abortUploads: (folder, signal) =>
         this.#request("abort", folder, signal, () => void this.uploads.delete(folder)),
-      streamerEnv: (task) => ({ STREAM: JSON.stringify({ ...task, identities }) }),
+      streamerEnv: (task) => Promise.resolve({ STREAM: JSON.stringify({ ...task, identities }) }),
+      warning: () => undefined,
       close: () => {},
     });
   };

@@ -48,7 +48,8 @@ async function readDescription(
 export interface OpenedBackup {
   /** For `Transfers.backupSource`. */
   readonly description: unknown;
-  readonly streamerEnv: StreamerEnv;
+  /** Call it only for a Job that is about to start, because a role's keys expire. */
+  readonly streamerEnv: () => Promise<StreamerEnv>;
   readonly dataTime: string;
 }
 
@@ -63,7 +64,12 @@ export function openBackup(
   return env.backups.use(ctx.object, signal, async (catalog) => {
     await catalog.read(`${folder}/${FILES.manifest}`, signal);
     const { details } = await readDescription(catalog, folder, signal);
-    const streamerEnv = catalog.bucket.streamerEnv({ direction: "download", folder, digests });
+    const streamerEnv = () =>
+      env.backups.use(
+        ctx.object,
+        signal,
+        ({ bucket }) => bucket.streamerEnv({ direction: "download", folder, digests }),
+      );
     return { description: details, streamerEnv, dataTime };
   });
 }

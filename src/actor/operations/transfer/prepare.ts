@@ -31,6 +31,8 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
   try {
     requireWholeRecord(run, transfer);
     const ends = await findSameEnds(run, transfer);
+    // This comes before the attempt, so that an outage of STS leaves nothing to clean up.
+    const downloadEnv = await ends.backup?.streamerEnv();
     requireUnchanged(run);
     const attempt = nextAttempt(run, transfer);
     transfer = await advance(run, transfer, {
@@ -49,7 +51,7 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
         resource: keyOf(ctx.object),
         deadlineSeconds: jobDeadlineMs(transfer.kind, prepared.sourceBytes) / 1_000,
         waitsWhenReady: stopsWriters(transfer.kind),
-        streamerEnv: prepared.streamerEnv,
+        streamerEnv: prepared.uploadEnv ?? downloadEnv,
       };
       await jobsOf(run).start({ ...prepared.program, ...job }, { signal });
     }
@@ -135,8 +137,6 @@ async function openEnds(run: OperationRun, ends: Ends, transfer: OpenTransfer) {
     isWanted,
     (on) => on.target((target, o) => target.prepare(details, newLogin(), o)),
   );
-  const streamerEnv = isBackup(transfer.kind)
-    ? await beginBackup(run, transfer, prepared, bytes)
-    : ends.backup?.streamerEnv;
-  return { ...prepared, streamerEnv, sourceBytes: bytes };
+  const uploadEnv = isBackup(transfer.kind) ? await beginBackup(run, transfer, prepared, bytes) : undefined;
+  return { ...prepared, uploadEnv, sourceBytes: bytes };
 }
