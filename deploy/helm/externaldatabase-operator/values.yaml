@@ -30,8 +30,16 @@ awsRds:
   # Adds the EKS Pod Identity agent to allowNet, if that is set.
   podIdentity: false
 
+# Gives the operator a token with which it assumes the AWS_ROLE_ARN in a Secret for backups. The Jobs get none.
+# Leave it off if the ServiceAccount has an annotation for IRSA, because EKS then supplies the token.
+webIdentity:
+  enabled: false
+  audience: sts.amazonaws.com
+  # Where the operator sends the token. On AWS, prefer your own region. With networkPolicy, a port other than 443 needs a rule.
+  stsUrl: https://sts.us-east-1.amazonaws.com
+
 # Optional hardening: the host:port of every server and bucket that a class uses, such as ["db.example.com:5432"].
-# If it is set, the operator can connect only to these hosts, the Kubernetes API and http.url.
+# If it is set, the operator can connect only to these hosts, the Kubernetes API, http.url and webIdentity.stsUrl.
 allowNet: []
 # Additional paths that the operator can read, such as those in extraVolumeMounts.
 allowRead: []

@@ -111,6 +111,24 @@ Deno.test("the ServiceAccount gets its IAM role", async () => {
   );
 });
 
+Deno.test("webIdentity gives the operator a token that it can read and send, and keeps the role for RDS", async () => {
+  const objects = await renderChart(
+    exampleValues("aws-rds"),
+    "--set=webIdentity.enabled=true,webIdentity.stsUrl=https://minio.example:9000,allowNet={db:5432}",
+  );
+  const { containers: [{ command, env, volumeMounts: [{ mountPath }] }], volumes } = podOf(objects);
+  const variables = Object.fromEntries(env.map(({ name, value }: Manifest) => [name, value]));
+  const { audience, path } = volumes[0].projected.sources[0].serviceAccountToken;
+  assertEquals([audience, variables.AWS_WEB_IDENTITY_TOKEN_FILE], [
+    "sts.amazonaws.com",
+    `${mountPath}/${path}`,
+  ]);
+  assertStringIncludes(command.find((flag: string) => flag.startsWith("--allow-read=")), `,${mountPath},`);
+  assertEquals(variables.AWS_ENDPOINT_URL_STS, "https://minio.example:9000");
+  assertStringIncludes(variables.ALLOWED_HOSTS, ",minio.example:9000,");
+  assertEquals(variables.AWS_ROLE_ARN, parse(read(`${CHART}/ci/aws-rds-values.yaml`)).awsRds.roleArn);
+});
+
 Deno.test("tls.secretName mounts the certificate and switches probes and scrapes to HTTPS", () => {
   const { containers: [container], volumes } = podOf(everything);
   for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"]) {
@@ -176,6 +194,7 @@ const INVALID_VALUES = {
   "provider=http": "http.url",
   "provider=postgres": "provider",
   "provider=simulated": "replicas",
+  "webIdentity.stsUrl=sts.amazonaws.com": "stsUrl",
   "runAsUser=0": "runAsUser",
   "jobs.namespace=kube-system": "jobs.namespace",
   "jobs.namespace=team-a,namespaces={team-a}": "jobs.namespace",

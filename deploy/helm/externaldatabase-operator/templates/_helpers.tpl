@@ -80,6 +80,9 @@ matchConditions:
 {{- if eq .Values.provider "http" -}}
 {{- $hosts = append $hosts (include "edb.hostOf" .Values.http.url) -}}
 {{- end -}}
+{{- if .Values.webIdentity.enabled -}}
+{{- $hosts = append $hosts (include "edb.hostOf" .Values.webIdentity.stsUrl) -}}
+{{- end -}}
 {{- if .Values.awsRds.podIdentity -}}
 {{- $hosts = concat $hosts (list "[fd00:ec2::23]:80" "169.254.170.23:80") -}}
 {{- end -}}

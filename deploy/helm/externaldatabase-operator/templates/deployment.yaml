@@ -3,6 +3,7 @@
 {{- $read := concat (list "/app/dist" "/home/nonroot" "/var/run/secrets/kubernetes.io/serviceaccount" "/var/run/secrets/eks.amazonaws.com/serviceaccount" "/var/run/secrets/pods.eks.amazonaws.com/serviceaccount" "/etc/externaldatabase") .Values.allowRead }}
 {{- $token := and (eq .Values.provider "http") .Values.http.tokenSecret.name }}
 {{- $tls := .Values.tls.secretName }}
+{{- $webIdentity := .Values.webIdentity.enabled }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -136,6 +137,17 @@ spec:
               value: /etc/externaldatabase/token
             {{- end }}
             {{- end }}
+            {{- if $webIdentity }}
+            - name: AWS_WEB_IDENTITY_TOKEN_FILE
+              value: /var/run/secrets/eks.amazonaws.com/serviceaccount/token
+            - name: AWS_ENDPOINT_URL_STS
+              value: {{ .Values.webIdentity.stsUrl | quote }}
+            {{- with .Values.awsRds.roleArn }}
+            # EKS does not add this variable to a container that already names a token file.
+            - name: AWS_ROLE_ARN
+              value: {{ quote . }}
+            {{- end }}
+            {{- end }}
             {{- if not .Values.dashboard.enabled }}
             - name: EDB_DASHBOARD
               value: "false"
@@ -194,7 +206,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-          {{- if or $token $tls .Values.extraVolumeMounts }}
+          {{- if or $token $tls $webIdentity .Values.extraVolumeMounts }}
           volumeMounts:
             {{- if $token }}
             - name: provider
@@ -206,11 +218,17 @@ spec:
               mountPath: /etc/externaldatabase/http
               readOnly: true
             {{- end }}
+            {{- if $webIdentity }}
+            # The name and the path are those of IRSA, so EKS adds no second volume.
+            - name: aws-iam-token
+              mountPath: /var/run/secrets/eks.amazonaws.com/serviceaccount
+              readOnly: true
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
           {{- end }}
-      {{- if or $token $tls .Values.extraVolumes }}
+      {{- if or $token $tls $webIdentity .Values.extraVolumes }}
       volumes:
         {{- with $token }}
         - name: provider
@@ -224,6 +242,15 @@ spec:
         - name: http-certificate
           secret:
             secretName: {{ . }}
+        {{- end }}
+        {{- if $webIdentity }}
+        - name: aws-iam-token
+          projected:
+            sources:
+              - serviceAccountToken:
+                  audience: {{ .Values.webIdentity.audience | quote }}
+                  expirationSeconds: 3600
+                  path: token
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
