@@ -12,8 +12,8 @@ import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
 import { Namespace, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
 import { installPlugin } from "../support/plugin.ts";
-import { startS3 } from "../support/s3.ts";
 import { inOrder } from "../support/steps.ts";
+import { ROLE_ARN, roleCommand, startS3WithRole } from "../support/sts.ts";
 import { Application } from "./application.ts";
 import { connect, ON_TEST_NODE, POD_TIMEOUT_MS, uninstall } from "./cluster.ts";
 import { settledPods } from "./pod.ts";
@@ -52,7 +52,8 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
   const step = inOrder(t);
   await using kube = await connect();
   await uninstall(kube);
-  await using s3 = await startS3(...S3_ADDRESS);
+  await using stack = new AsyncDisposableStack();
+  const s3 = await startS3WithRole(stack, kube, ...S3_ADDRESS);
   const bucket = await s3.newBucket();
   const admin = client(kube);
   const namespace = new Namespace(kube, "default");
@@ -136,24 +137,37 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     assertEquals(await application.sslmode(), "verify-full");
   });
 
-  await step("a full trial runs the tenant's code without the bucket's keys", async () => {
-    await first.sql("CREATE ROLE hold");
-    await reader.follow(BACKUPS, "Let trials load the rows", { FREE_GB: "20", WAL_GB: "1" });
-    const sleepers = "SELECT wait_event FROM pg_stat_activity";
-    await until(
-      "the trial waits",
-      async () => (await first.sql(sleepers)).includes("PgSleep"),
-      POD_TIMEOUT_MS,
-    );
-    const visible = await visibleInJob(kube);
-    assertStringIncludes(visible, "STREAM_DIR=");
-    for (const key of [env.AWS_ACCESS_KEY_ID, env.AWS_SECRET_ACCESS_KEY, "AGE-SECRET-KEY"]) {
-      assert(!visible.includes(key), key);
-    }
-    await first.sql("DROP ROLE hold");
-    await ordersHas('{.status.restorePoints[?(@.trial=="Full")].verifiedAt}');
-    await namespace.waitFor("orders", ({ status }) => status?.internal?.scheduledTransfer === undefined);
+  await step("replace the keys with a role, which all later Jobs use", async () => {
+    await s3.allow(bucket, "read", "write");
+    await reader.run(await roleCommand("helm upgrade"), { STS_URL: s3.endpoint });
+    await settledPods(kube, SYSTEM, NAME);
+    await reader.run(await roleCommand("patch secret"), { ROLE_ARN });
+    const secret = (await new Namespace(kube, SYSTEM).secret("backups"))!;
+    assertEquals([secret.AWS_ROLE_ARN, secret.AWS_SECRET_ACCESS_KEY], [ROLE_ARN, undefined]);
   });
+
+  await step(
+    "a full trial runs the tenant's code without the bucket's keys, and without an identity",
+    async () => {
+      await first.sql("CREATE ROLE hold");
+      await reader.follow(BACKUPS, "Let trials load the rows", { FREE_GB: "20", WAL_GB: "1" });
+      const sleepers = "SELECT wait_event FROM pg_stat_activity";
+      await until(
+        "the trial waits",
+        async () => (await first.sql(sleepers)).includes("PgSleep"),
+        POD_TIMEOUT_MS,
+      );
+      const visible = await visibleInJob(kube);
+      assertStringIncludes(visible, "STREAM_DIR=");
+      for (const key of ["secretAccessKey", "AWS_", "AGE-SECRET-KEY"]) assert(!visible.includes(key), key);
+      assert(!(await admin.ok(`get pods -n ${JOB_NAMESPACE} -o json`)).includes("serviceAccountToken"));
+      const streamer = await admin.ok(`get secrets -n ${JOB_NAMESPACE} -o jsonpath={..STREAM_CONFIG}`);
+      assertStringIncludes(atob(streamer), "sessionToken");
+      await first.sql("DROP ROLE hold");
+      await ordersHas('{.status.restorePoints[?(@.trial=="Full")].verifiedAt}');
+      await namespace.waitFor("orders", ({ status }) => status?.internal?.scheduledTransfer === undefined);
+    },
+  );
 
   await step("prepare for production: a restricted operator lets a namespace go", async () => {
     await reader.follow(PRODUCTION, "Let your own roles connect");

@@ -24,7 +24,7 @@ export type S3Bucket = Awaited<ReturnType<S3Server["newBucket"]>>;
 const PREFIX = "backups/";
 
 /** Starts a server. Share it between tests, and give each a bucket. Only the test node needs another address. */
-export async function startS3(hostname = "127.0.0.1", port = 0) {
+export async function startS3(hostname = "127.0.0.1", port = 0, env: Record<string, string> = {}) {
   const dir = await Deno.makeTempDir({ prefix: "edb-s3-" });
   await cleanUpOnExit(dir);
   const address = `127.0.0.1:${freePorts(1)[0]}`;
@@ -50,6 +50,7 @@ export async function startS3(hostname = "127.0.0.1", port = 0) {
       MINIO_SCANNER_SPEED: "slowest",
       // Skips the preallocation of large buffers.
       MINIO_CI_CD: "on",
+      ...env,
     },
   });
   await eventually("MinIO answers", () => client.listBuckets().then(() => true, () => false), 180_000, 200);
