@@ -133,7 +133,7 @@ export class Sts {
   /** The server's own text is left out, because it can quote the token, and can differ on each attempt. */
   #explain(
     error: unknown,
-    { errorClass, code = "no error code" }: ProviderError,
+    { errorClass, code }: ProviderError,
     token: string,
   ): BucketError {
     const sts = `STS at ${this.#url.host}`;
@@ -142,7 +142,8 @@ export class Sts {
       return new BucketError("unavailable", `The operator may not connect to ${sts}. ${fix}`);
     }
     if (code === "PackedPolicyTooLarge") return pathTooLong();
-    if (errorClass === "unauthorized" || errorClass === "rejected") {
+    // An error without a code comes from something else than STS, such as a proxy.
+    if (code !== undefined && ["unauthorized", "rejected"].includes(errorClass)) {
       return new RefusedError(
         "unavailable",
         `${sts} refused the role in AWS_ROLE_ARN (${code}). ` +
@@ -151,7 +152,7 @@ export class Sts {
     }
     return new BucketError(
       "unavailable",
-      `The operator got no keys for the bucket from ${sts} (${code}). ` +
+      `The operator got no keys for the bucket from ${sts} (${code ?? "HTTP error"}). ` +
         "An administrator must check that server, its certificate, any NetworkPolicy, and the operator's AWS_ENDPOINT_URL_STS.",
     );
   }
