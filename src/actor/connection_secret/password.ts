@@ -257,7 +257,7 @@ function emitPasswordRotated(
   if (observed?.kind !== "ours" || observed.revision === undefined) {
     const effect = chosen === undefined
       ? "a new one. The previous password no longer works. Restart the applications that use the Secret."
-      : `${chosen} again. If that has leaked, it works until you change it there.`;
+      : `${chosen}. If that value has leaked, it works until you change it there.`;
     return emit(env, object, {
       type: "Warning",
       reason: "PasswordReset",

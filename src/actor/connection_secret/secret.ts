@@ -380,7 +380,7 @@ function encoded(values: Readonly<Record<string, string | undefined>>): Record<s
   return result;
 }
 
-const UTF8 = new TextDecoder("utf-8", { fatal: true });
+const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Returns the text of an entry of a Secret, if it is valid. */
 export function decode(value: string | undefined): string | undefined {

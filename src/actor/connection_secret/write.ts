@@ -373,7 +373,7 @@ function advance(
  * password.
  */
 function followSource(
-  { env, ctx: { object } }: SecretWrite,
+  { env, ctx: { object, secret } }: SecretWrite,
   { published, pending }: Passwords,
   { value, read: { source } }: ChosenPassword,
   isPendingLost: boolean,
@@ -395,6 +395,8 @@ function followSource(
   if (password === undefined || (password === latest?.password && !isPendingLost)) {
     return { published, pending };
   }
+  // The server may have rejected only the previous value.
+  if (pending !== undefined) secret.backoff.clear("setPassword");
   return { published, pending: { password, revision: newRevision(env.entropy), ...record } };
 }
 

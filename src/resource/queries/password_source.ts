@@ -11,6 +11,9 @@ import { passwordSourceOf } from "../model/users.ts";
 import type { SourceRead } from "../stores/secret_store.ts";
 import { pollMs } from "./deadlines.ts";
 
+/** One edit of a source can concern many logins, so a tenant could otherwise keep the operator busy. */
+const MIN_INTERVAL_MS = 2_000;
+
 /** Returns the last read of the source that the spec names now, if there was one. */
 export function sourceRead({ object, secret: { user, sourceRead: read } }: Context): SourceRead | undefined {
   return read !== undefined && equal(read.source, passwordSourceOf(object, user)) ? read : undefined;
@@ -28,5 +31,5 @@ export function sourceDueAt(ctx: Context): number {
   const watched = passwordSources.versionOf(object.metadata.namespace, source.name);
   if (watched === read.version) return NEVER;
   // A watch that has reported nothing since the read is lagging.
-  return watched === read.watched ? poll : NOW;
+  return watched === read.watched ? poll : read.at + MIN_INTERVAL_MS;
 }

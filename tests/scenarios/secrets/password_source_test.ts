@@ -119,6 +119,7 @@ const FAULTS: Record<string, [(world: World) => void, mention: string]> = {
   "ends in a newline": [(world) => put(world, `${SECOND_VALUE}\n`), "newline"],
   "is empty": [(world) => put(world, ""), "1 to 255"],
   "is too long": [(world) => put(world, SECOND_VALUE.padEnd(256)), "1 to 255"],
+  "starts with a byte order mark": [(world) => put(world, `\ufeff${SECOND_VALUE}`), "ASCII"],
   "is not ASCII": [(world) => put(world, `${SECOND_VALUE}é`), "ASCII"],
 };
 
@@ -183,6 +184,28 @@ sourceTest("a value that changes back during a rotation is set again", async (ri
   await world.waitFor(() => rig.works(rig.secret()), MINUTE);
   await world.available("orders");
   assertEquals([rig.secret().password, rig.names], [FIRST, [MAIN, VAULT.name]]);
+});
+
+sourceTest(
+  "a new value does not wait for the backoff of one that the server rejected",
+  async (rig, world) => {
+    rig.refusal = "rejected";
+    rig.refuses = ({ password }) => password === SECOND_VALUE;
+    put(world, SECOND_VALUE);
+    await world.run(HOUR);
+    put(world, "third");
+    await publishes(rig, "third");
+  },
+);
+
+sourceTest("a source that changes all the time is read at most every two seconds", async (rig, world) => {
+  const before = world.secrets.calls.length;
+  for (let n = 0; n < 100; n++) {
+    put(world, `value ${n}`);
+    await world.run(100);
+  }
+  assert(world.secrets.calls.slice(before).filter((call) => call === `get ${VAULT.name}`).length <= 12);
+  await publishes(rig, "value 99");
 });
 
 loginsTest(
