@@ -3,10 +3,12 @@
  *
  * @module
  */
+import { parse } from "yaml";
+import { parseQuantity } from "../src/api/quantity.ts";
 import type { BackgroundCommand } from "../tests/e2e/support/process.ts";
 import { runOrThrow } from "../tests/e2e/support/process.ts";
 import { imageCommand } from "../tools/release/bundle.ts";
-import { USES_NPM_STD } from "../tools/release/packages.ts";
+import { readFile, USES_NPM_STD } from "../tools/release/packages.ts";
 
 /** Which operator to measure. */
 export interface Build {
@@ -16,15 +18,20 @@ export interface Build {
   readonly unbundled: boolean;
 }
 
-/** The V8 flags of this checkout's image. Every controller that is measured gets them. */
+/** The V8 flags of this checkout's image, for a controller that has no image. */
 export const V8_FLAGS = imageCommand("").args
   .filter((arg) => arg.startsWith("--v8-flags="));
 
 const BUILD_MS = 600_000;
 
+/** The chart's default memory limit, in bytes. */
+const MEMORY_LIMIT = parseQuantity(
+  parse(readFile("deploy/helm/externaldatabase-operator/values.yaml")).resources.limits.memory,
+);
+
 /**
  * Builds the operator in `dir`, and returns its `start` command, to which the caller appends flags. The operator
- * can read `dir` and the folders in `read`.
+ * can read `dir` and the folders in `read`. A bundle runs with its own image's flags, and the chart's memory limit.
  */
 export async function startCommand(
   { checkout, unbundled }: Build,
@@ -45,6 +52,11 @@ export async function startCommand(
     return { command, args: ["run", ...flags, `${checkout}/main.ts`, ...start], env: {} };
   }
   await tool("tools/release/bundle.ts", `${dir}/app`);
-  const { args, env } = imageCommand(`${dir}/app`, [dir, ...read]);
-  return { command, args: [...args, ...start], env };
+  const image: { imageCommand: typeof imageCommand } = await import(`${checkout}/tools/release/bundle.ts`);
+  const { args, env } = image.imageCommand(`${dir}/app`, [dir, ...read]);
+  return {
+    command: `${import.meta.dirname}/limited_deno.sh`,
+    args: [...args, ...start],
+    env: { ...env, DENO: command, MEMORY_LIMIT: `${MEMORY_LIMIT}` },
+  };
 }

@@ -9,7 +9,7 @@ import { serveCloud } from "../src/providers/simulated/server.ts";
 import { installCrd } from "../tests/e2e/support/crd.ts";
 import { type Kube, startKube } from "../tests/e2e/support/kube.ts";
 import { fastCloud } from "../tests/e2e/support/operator.ts";
-import { startBackground, stopBackground } from "../tests/e2e/support/process.ts";
+import { type BackgroundCommand, startBackground, stopBackground } from "../tests/e2e/support/process.ts";
 import { usageOf } from "./process_usage.ts";
 import { denoFlags } from "../tests/unit/cli/support.ts";
 import { Progress } from "../tools/progress.ts";
@@ -55,8 +55,7 @@ export class Rig {
     readonly kube: Kube,
     readonly cloud: SimulatedCloud,
     private readonly dir: string,
-    private readonly args: readonly string[],
-    private readonly env: Record<string, string>,
+    private readonly command: Omit<BackgroundCommand, "name" | "dir">,
   ) {}
 
   /** Starts the API server and the cloud. Disposing `stack` stops them and the controller. */
@@ -102,14 +101,14 @@ export class Rig {
         ...[kube.url, `${kube.dir}/ca.crt`, token, url, `${pollMs}`],
       ];
     stack.defer(() => stopBackground(kube.dir, subject));
-    return new Rig(subject, kube, cloud, dir, args, operator?.env ?? {});
+    return new Rig(subject, kube, cloud, dir, { command: Deno.execPath(), ...operator, args });
   }
 
   /** Starts the controller, after stopping it if it is running. */
   async restart(): Promise<void> {
-    const { subject: name, kube: { dir }, args, env } = this;
+    const { subject: name, kube: { dir }, command } = this;
     await stopBackground(dir, name, "SIGTERM");
-    this.#pid = await startBackground({ name, dir, command: Deno.execPath(), args, env });
+    this.#pid = await startBackground({ ...command, name, dir });
     this.#cpuSeconds = 0;
   }
 

@@ -8,6 +8,7 @@ import { OPERATOR, providerOn, sql } from "../../tests/e2e/postgres/support.ts";
 import { request } from "../../tests/e2e/support/namespace.ts";
 import { FaultProxy, postgresProtocol } from "../../tests/support/fault_proxy.ts";
 import { CALL } from "../../tests/support/provider_calls.ts";
+import { usageOf } from "../process_usage.ts";
 import { logIn } from "./bare_sql.ts";
 import { emptyTables, LARGE, measureMoves, type Moves } from "./move.ts";
 import { measureOutages } from "./restore.ts";
@@ -71,11 +72,18 @@ async function bulk(rig: PostgresRig, count: number): Promise<Row[]> {
   const bareDelete = await timeAll((name) => rig.bare.delete(name));
   await using operator = await rig.startOperator();
   await operator.logged("ProviderConnected");
+  const idle = usageOf(operator.pid);
   const create = await timeAll((name) => rig.provision(name));
   await expectDatabases(rig, "bulk", count);
   const remove = await timeAll((name) => rig.delete(name));
   await expectDatabases(rig, "bulk", 0);
-  return [compared(`${count} creates`, create, bareCreate), compared(`${count} deletes`, remove, bareDelete)];
+  const { peakMiB, cpuSeconds } = usageOf(operator.pid);
+  return [
+    compared(`${count} creates`, create, bareCreate),
+    compared(`${count} deletes`, remove, bareDelete),
+    ["The operator's CPU for both", format((cpuSeconds - idle.cpuSeconds) * 1_000), "", ""],
+    ["Its peak RSS before and after", `${idle.peakMiB.toFixed(0)}; ${peakMiB.toFixed(0)} MiB`, "", ""],
+  ];
 }
 
 /** Sends SIGTERM to the leader once it has started all creates, and waits for the standby to finish them. */

@@ -35,6 +35,7 @@ export async function serverInRam(major: PostgresMajor): Promise<PostgresServer>
 
 /** An operator process. Disposing it sends SIGTERM and waits for it to exit. */
 export interface Replica extends AsyncDisposable {
+  readonly pid: number;
   /** Returns the log so far. */
   log(): Record<string, unknown>[];
   /** Waits for the first log line with this code. */
@@ -92,8 +93,9 @@ export class PostgresRig {
       ? ["run", "--allow-all", ...this.command.args.slice(1).filter((arg) => !/^--(allow|ignore)-/.test(arg))]
       : this.command.args;
     const args = [...command, `--kubeconfig=${kubeconfig}`, ...flags];
-    const env = { ...this.command.env, PATH: CLIENTS_PATH };
-    await startBackground({ ...this.command, name, dir, args, env });
+    // Debian's wrapper comes first, as in PostgreSQL's image.
+    const env = { ...this.command.env, PATH: `/usr/bin:${CLIENTS_PATH}` };
+    const pid = await startBackground({ ...this.command, name, dir, args, env });
     const text = () => Deno.readTextFileSync(`${dir}/${name}.log`);
     const log = () => text().match(/^\{.*\}(?=\n)/gm)?.map((line) => JSON.parse(line)) ?? [];
     const logged = async (code?: LogCode) => {
@@ -104,7 +106,7 @@ export class PostgresRig {
       return find();
     };
     await logged(); // Checkouts differ in their first line.
-    return { log, logged, [Symbol.asyncDispose]: () => stopBackground(dir, name, "SIGTERM") };
+    return { pid, log, logged, [Symbol.asyncDispose]: () => stopBackground(dir, name, "SIGTERM") };
   }
 
   /** Applies a resource whose database is dropped at once when it is deleted. */

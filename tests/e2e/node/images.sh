@@ -47,12 +47,22 @@ base_image() {
   rm -rf "$root"
 }
 
-# Like the official image, this has Debian's sh and bash, the client programs, and a server without TLS.
+# Debian's Perl script that stands in for each client program, and chooses its version.
+add_wrapper() {
+  local modules
+  modules=$(echo /usr/lib/*/perl-base)
+  cp -a --parents -t "$root" /usr/bin/{perl,psql,pg_{dump,dumpall,restore,isready}} \
+    /usr/share/{perl5/PgCommon.pm,postgresql-common/pg_wrapper} "$modules"
+  add_system_libraries /usr/bin/perl "$modules"/auto/{POSIX,Socket}/*.so
+}
+
+# Like the official image, this has Debian's sh, bash and wrapper, the client programs, and a server without TLS.
 postgres() {
   local source=$NODE_DIR/tools/postgres-$1 target=/usr/lib/postgresql/$1
   begin
   add_busybox
   add_programs /bin/{sh,bash}
+  add_wrapper
   mkdir -p "$root$target"/{bin,lib,share} "$root${source%/*}" "$root/var/lib/postgresql"
   chmod 1777 "$root/var/lib/postgresql"
   local programs=("$source"/bin/{postgres,initdb,psql,pgbench,pg_{dump,dumpall,restore,isready,ctl}})
@@ -66,7 +76,7 @@ postgres() {
   ln -s "$target" "$root$source"
   install "${0%/*}/postgres.sh" "$root/bin/docker-entrypoint.sh"
   archive "docker.io/library/postgres:$1" '{ "Entrypoint": ["docker-entrypoint.sh"], "Cmd": ["postgres"], "StopSignal": "SIGINT",
-    "Env": ["PATH='"$target"'/bin:/bin", "PGDATA=/var/lib/postgresql/data"] }'
+    "Env": ["PATH=/usr/bin:/bin:'"$target"'/bin", "PG_MAJOR='"$1"'", "PGDATA=/var/lib/postgresql/data"] }'
 }
 
 stand_ins() {
@@ -81,7 +91,7 @@ stand_ins() {
   version=$(sed -n 's/^ARG DENO_VERSION=//p' "$repository/Dockerfile")
   begin
   add_programs "$(deno eval 'console.log(Deno.execPath())')"
-  base_image "docker.io/denoland/deno:distroless-$version" 'FROM scratch' 'ENV PATH=/bin DENO_DIR=/deno-dir/'
+  base_image "docker.io/denoland/deno:distroless-$version" 'FROM scratch' 'ENV PATH=/bin DENO_DIR=/deno-dir/ DENO_USE_CGROUPS=1'
   begin
   add_busybox
   cp "${DENO_CERT:-${NODE_EXTRA_CA_CERTS:-/etc/ssl/certs/ca-certificates.crt}}" "$root/etc/ca.crt"

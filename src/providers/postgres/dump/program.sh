@@ -3,6 +3,8 @@
 # Local Jobs also run this on macOS, which has Bash 3.2 and the BSD utilities.
 set -u -o pipefail
 export LC_ALL=C PGCONNECT_TIMEOUT=20 PGGSSENCMODE=disable
+# The official image sets PG_MAJOR, and has Debian's wrapper first on its PATH, which starts Perl for each program.
+[ -z "${PG_MAJOR:-}" ] || PATH=/usr/lib/postgresql/$PG_MAJOR/bin:$PATH
 HOME=$(mktemp -d "${TMPDIR:-/tmp}/copy.XXXXXX") && cd "$HOME" || exit
 trap '[ "$MODE" = copy ] || [ -e succeeded ] || : > "$STREAM_DIR/failed"; rm -rf "$HOME"' EXIT
 

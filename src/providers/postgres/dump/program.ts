@@ -80,10 +80,13 @@ const SETTINGS = [
  *
  * A migration with a short `lock_timeout` never waits for long, but tries again. With `givesWay`, the watchdog
  * therefore ends the dump during the second wait that it sees, and prints `gave_way`.
+ *
+ * Reading the locks of thousands of tables takes milliseconds, so its pauses grow to keep it near 3% of a core.
  */
 const watchdog = (givesWay: boolean) =>
   `SET copy.outcome = '';
-DO $$ DECLARE dump int[]; waits timestamptz[]; first_wait timestamptz; BEGIN LOOP
+DO $$ DECLARE dump int[]; waits timestamptz[]; first_wait timestamptz; began timestamptz; BEGIN LOOP
+  began := clock_timestamp();
   PERFORM pg_stat_clear_snapshot();
   dump := array(SELECT pid FROM pg_stat_activity WHERE usename = session_user AND application_name = 'pg_dump');
   EXIT WHEN dump = '{}';
@@ -98,7 +101,7 @@ DO $$ DECLARE dump int[]; waits timestamptz[]; first_wait timestamptz; BEGIN LOO
     RAISE 'The dump was ended because it blocked another session of the source for ${BLOCKING_SECONDS} seconds. '
       'Run migrations and other statements that lock whole tables at another time, or replace TRUNCATE with DELETE.';
   END IF;
-  PERFORM pg_sleep(0.1);
+  PERFORM pg_sleep(least(1, greatest(0.1, 30 * extract(epoch FROM clock_timestamp() - began))));
 END LOOP; END $$;
 SHOW copy.outcome`;
 
