@@ -13,7 +13,7 @@ import { type Database, isLeftBehind, ProviderError } from "../providers/provide
 import { absenceOf, type Lookup, type Observation } from "../resource/model/database.ts";
 import { isEdited, isTerminating } from "../resource/model/resource.ts";
 import { isObserveOnly } from "../resource/model/spec.ts";
-import { expectedAccount } from "../resource/queries/account.ts";
+import { expectedAccount, wasDeletedOnServer } from "../resource/queries/account.ts";
 import { isDeleteRequested } from "../resource/queries/observation.ts";
 import { requiredServers } from "../resource/queries/servers.ts";
 import { OperationError } from "../resource/stores/backoff.ts";
@@ -138,7 +138,7 @@ export function storeRead({ env, stores, ctx }: OperationRun, observation: Obser
   const { uid } = ctx.object.metadata;
   stores.putObservation(observation);
   if (observation.kind === "present") return env.notePresent(uid);
-  if (isObserveOnly(ctx.object)) return;
+  if (isObserveOnly(ctx.object) || wasDeletedOnServer(ctx)) return;
   env.requestAccountCheck();
   if (isDeleteRequested(ctx)) return;
   // Count the database as missing in the circuit breaker, unless the resource no longer exists. In that case,
@@ -168,6 +168,7 @@ export async function checkAccount(
   { env, stores, ctx, signal }: OperationRun,
   maxAgeMs = ACCOUNT_CHECK_MAX_AGE_MS,
 ): Promise<void> {
+  if (wasDeletedOnServer(ctx)) return;
   // Do not wait if the provider is already failing to report its account ID. Waiting would only delay
   // reporting that error.
   if (expectedAccount(ctx) !== undefined && stores.context().view.providerError === undefined) {

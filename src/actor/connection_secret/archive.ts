@@ -104,12 +104,10 @@ export async function ownSecrets(
     secretName(object, user),
     ...watchedSecrets(env.view(uid), user).map(({ name }) => name),
   ]);
-  const found: StoredSecret[] = [];
-  for (const name of new Set(names)) {
-    const secret = name === undefined || skip.includes(name) ? undefined : await client.get(name);
-    if (secret && ownerUid(secret) === uid && users.includes(credentialsOf(secret).user)) found.push(secret);
-  }
-  return found;
+  const wanted = [...new Set(names)].flatMap((name) => name === undefined || skip.includes(name) ? [] : name);
+  const found = await Promise.all(wanted.map((name) => client.get(name)));
+  return found.filter((secret) => secret !== undefined)
+    .filter((secret) => ownerUid(secret) === uid && users.includes(credentialsOf(secret).user));
 }
 
 /** Deletes the resource's Secrets if its database was deleted, locked or never created, and otherwise keeps them. */

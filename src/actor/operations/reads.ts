@@ -9,7 +9,7 @@ import { isNotFound } from "../../statechart/guards/drift.ts";
 import { belongsToOther, clonesOf } from "../../resource/model/ownership.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
 import { isObserveOnly, observedId, specOf } from "../../resource/model/spec.ts";
-import { expectedAccount } from "../../resource/queries/account.ts";
+import { expectedAccount, wasDeletedOnServer } from "../../resource/queries/account.ts";
 import { isLoginCheckable } from "../connection_secret/login_check.ts";
 import { checkImport } from "../connection_secret/password.ts";
 import type { OperationRun } from "../env.ts";
@@ -74,6 +74,7 @@ export async function confirm(run: OperationRun): Promise<void> {
   await checkAccount(run);
   const { found } = await lookUp(run);
   stores.cache.putClones(clonesOf(id, found.filter((d) => !belongsToOther(ctx, d))));
+  if (wasDeletedOnServer(ctx)) return;
   // After the operator's own delete, only this check remains, so do not wait for the next periodic one.
   const deleted = isTerminating(ctx.object) && stores.log.sent("delete", id)?.outcome === "accepted";
   if (deleted && found.length === 0) await checkAccount(run, 0);

@@ -7,7 +7,12 @@ import { LONG_AGO, NEVER, NOW } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import { isTerminating, userConfirmedAbsence } from "../model/resource.ts";
 import { consistencyWindowMs, DEFAULT_MISSING_GRACE, type View } from "../view.ts";
-import { expectedAccount, isAccountConfirmed, isAccountVerifiedSince } from "./account.ts";
+import {
+  expectedAccount,
+  isAccountConfirmed,
+  isAccountVerifiedSince,
+  wasDeletedOnServer,
+} from "./account.ts";
 import { clamp, consistentAt, LOOKUP_MIN_MS, nextLookupAt, nextPollAt } from "./deadlines.ts";
 import { isDeleteRequested, observationOf, wasJustDeleted } from "./observation.ts";
 
@@ -57,6 +62,7 @@ export function doubtOf(ctx: Context): Doubt | undefined {
   }
   const windowEnd = absenceConsistentAt(ctx);
   if (lookedUpAt < windowEnd) return { kind: "consistencyWindow", recheckAt: nextLookupAt(ctx, windowEnd) };
+  if (wasDeletedOnServer(ctx)) return undefined;
   return (unexpected ? lossDoubt(ctx, absentAt) : undefined) ?? accountDoubt(view, account, absentAt) ??
     accountDoubt(view, account, lookedUpAt);
 }

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { serverOf } from "../../api/provider_id.ts";
 import { quote } from "../../util/text.ts";
 import { type ConditionValue, no } from "../conditions/condition.ts";
 import type { Context } from "../context.ts";
@@ -19,6 +20,20 @@ export function expectedAccount({ log }: Context): string | undefined {
 /** Returns whether the credentials are for an account other than `account`. */
 export function isOtherAccount({ provider }: View, account: string | undefined): boolean {
   return account !== undefined && provider?.account !== undefined && provider.account !== account;
+}
+
+/**
+ * Returns whether this ID names a listed database server. Each query checks that server's identity, so its answer
+ * about the database cannot come from another account.
+ */
+export function isOnListedServer({ servers }: View, id: string): boolean {
+  return servers?.some(({ identity }) => identity === serverOf(id)) === true;
+}
+
+/** Returns whether a listed server has accepted the operator's own delete, so that no check of the account follows. */
+export function wasDeletedOnServer({ object, log, view }: Context): boolean {
+  const id = object.status?.providerId;
+  return id !== undefined && log.sent("delete", id)?.outcome === "accepted" && isOnListedServer(view, id);
 }
 
 /** Returns whether the provider confirmed at or after `at` that the credentials belong to `account`. */
