@@ -16,15 +16,16 @@ LABEL org.opencontainers.image.title=externaldatabase-operator \
       org.opencontainers.image.version=0.1.0 \
       org.opencontainers.image.licenses=Apache-2.0
 # The AWS SDK needs HOME to look for its configuration files.
-ENV DENO_NO_UPDATE_CHECK=1 NO_COLOR=1 HOME=/home/nonroot EDB_LISTEN=0.0.0.0:8080
+# The MALLOC variables make glibc return freed memory to the system.
+ENV DENO_NO_UPDATE_CHECK=1 NO_COLOR=1 HOME=/home/nonroot EDB_LISTEN=0.0.0.0:8080 MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=65536
 WORKDIR /app
 COPY --from=build /app /app
 USER 65532:65532
 EXPOSE 8080
 # Deno denies any access that is not listed here. The Helm chart repeats this command, and can limit the hosts.
 # --ignore-env makes unlisted variables appear unset instead of failing, because some libraries read the whole environment.
-# The V8 flags make the garbage collector run earlier, which lowers peak memory.
-ENTRYPOINT ["deno", "run", "--cached-only", "--no-prompt", "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=16", \
+# The V8 flags make the garbage collector run earlier, which lowers peak memory. See docs/reference/performance.md.
+ENTRYPOINT ["deno", "run", "--cached-only", "--no-prompt", "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=2,--optimize-for-size", \
   "--allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE,HTTP_PROXY,HTTPS_PROXY,ALL_PROXY,NO_PROXY,http_proxy,https_proxy,all_proxy,no_proxy", "--ignore-env", \
   "--allow-read=/app/dist,/home/nonroot,/var/run/secrets/kubernetes.io/serviceaccount,/var/run/secrets/eks.amazonaws.com/serviceaccount,/var/run/secrets/pods.eks.amazonaws.com/serviceaccount,/etc/externaldatabase", \
   "--allow-net", \

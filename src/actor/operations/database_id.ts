@@ -24,7 +24,7 @@ import { inheritedPolicies } from "../../resource/model/policies_tag.ts";
 import { recentRecreateCount } from "../../resource/model/recreation.ts";
 import { incarnationOf, MAX_INT32 } from "../../resource/model/resource.ts";
 import { isObserveOnly, newDatabaseText, requestedId, specOf } from "../../resource/model/spec.ts";
-import { expectedAccount, isOnListedServer, isOtherAccount } from "../../resource/queries/account.ts";
+import { expectedAccount, isOtherAccount } from "../../resource/queries/account.ts";
 import { discoveredDatabase } from "../../resource/queries/discovery.ts";
 import { isDeleteRequested, successorOf, taggedDatabases } from "../../resource/queries/observation.ts";
 import { restoreAdvice } from "../../resource/queries/restore_points.ts";
@@ -240,7 +240,6 @@ function identityOf({ object, cache: { lookup } }: Context, database: Database):
  */
 export async function accountOf(run: OperationRun, id: string, seenAt: number): Promise<string | undefined> {
   const { env, stores, ctx, signal } = run;
-  if (isOnListedServer(ctx.view, id)) return ctx.view.provider?.account;
   const before = expectedAccount(ctx) ?? ctx.view.provider?.account;
   const deadline = {
     clock: env.clock,

@@ -23,17 +23,13 @@ export function isOtherAccount({ provider }: View, account: string | undefined):
 }
 
 /**
- * Returns whether this ID names a listed database server. Each query checks that server's identity, so its answer
- * about the database cannot come from another account.
+ * Returns whether a listed server has accepted the operator's own delete. No check of the account needs to follow:
+ * each query checks the server's identity, so its answer about the database cannot come from another account.
  */
-export function isOnListedServer({ servers }: View, id: string): boolean {
-  return servers?.some(({ identity }) => identity === serverOf(id)) === true;
-}
-
-/** Returns whether a listed server has accepted the operator's own delete, so that no check of the account follows. */
 export function wasDeletedOnServer({ object, log, view }: Context): boolean {
   const id = object.status?.providerId;
-  return id !== undefined && log.sent("delete", id)?.outcome === "accepted" && isOnListedServer(view, id);
+  if (id === undefined || log.sent("delete", id)?.outcome !== "accepted") return false;
+  return view.servers?.some(({ identity }) => identity === serverOf(id)) === true;
 }
 
 /** Returns whether the provider confirmed at or after `at` that the credentials belong to `account`. */

@@ -51,7 +51,7 @@ base_image() {
 add_wrapper() {
   local modules
   modules=$(echo /usr/lib/*/perl-base)
-  cp -a --parents -t "$root" /usr/bin/{perl,psql,pg_{dump,dumpall,restore,isready}} \
+  cp -dR --parents -t "$root" /usr/bin/{perl,psql,pg_{dump,dumpall,restore,isready}} \
     /usr/share/{perl5/PgCommon.pm,postgresql-common/pg_wrapper} "$modules"
   add_system_libraries /usr/bin/perl "$modules"/auto/{POSIX,Socket}/*.so
 }

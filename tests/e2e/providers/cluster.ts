@@ -183,7 +183,6 @@ export class TestCluster {
     await this.request("PATCH", `${CLASSES}/${name}`, { spec: { parameters } });
   }
 
-  /** Edits the class so that resources can adopt the database `id` and no other. */
   /** Writes the Secret `vault`, which a `passwordSecretRef` may name. */
   async choosePassword(password: string): Promise<void> {
     const data = { password: btoa(password) };
@@ -193,6 +192,7 @@ export class TestCluster {
     } else await this.request("POST", SECRETS, { apiVersion: "v1", kind: "Secret", metadata, data });
   }
 
+  /** Edits the class so that resources can adopt the database `id` and no other. */
   async grant(id: string): Promise<void> {
     const adoption = [{ namespace: "default", providerIds: [id] }];
     await this.request("PATCH", `${CLASSES}/production`, { spec: { adoption } });

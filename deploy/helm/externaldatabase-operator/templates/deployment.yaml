@@ -96,7 +96,7 @@ spec:
             - run
             - --cached-only
             - --no-prompt
-            - --v8-flags=--heap-growing-percent=30,--max-semi-space-size=16
+            - --v8-flags=--heap-growing-percent=30,--max-semi-space-size=2,--optimize-for-size
             - --allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE,HTTP_PROXY,HTTPS_PROXY,ALL_PROXY,NO_PROXY,http_proxy,https_proxy,all_proxy,no_proxy
             - --ignore-env
             - --allow-read={{ join "," $read }}
