@@ -36,6 +36,8 @@ const SOURCE = new URL("../../../../src/", import.meta.url);
 const SERVER = `
   import { openListener } from "${SOURCE}dashboard/server/listener.ts";
   import { systemClock } from "${SOURCE}util/clock.ts";
+  // Deno sets up signals on first use, and panics if it then has no file descriptor. The operator also does this first.
+  Deno.addSignalListener("SIGTERM", () => Deno.exit(1));
   const listener = openListener({
     listen: { hostname: "127.0.0.1", port: 0 },
     clock: systemClock,
