@@ -137,6 +137,8 @@ Deno.test("kubectl edb drain", async (t) => {
       await rotating.ns.deleteAll();
       await rotating.ns.applyFromBackup(backup, true);
       await rotating.ns.waitFor("db", ({ status }) => status?.endpoint?.endsWith(`:${to.port}`) === true);
+      // The restored status says Ready until the operator has looked for the Secret.
+      await until("the Secret exists", async () => await rotating.ns.secret("db-connection") !== undefined);
       await rotating.assertOn(to);
     },
   });
