@@ -104,7 +104,7 @@ export const TAG = {
   /** Marks a database that was kept when its resource was deleted. */
   retained: "db.my.domain/retained",
   /** UID of the resource that switched from this database to another one. */
-  superseded: "db.my.domain/replaced",
+  superseded: "db.my.domain/superseded",
   /** UID of the resource that adopted the database. The tag shows the adoption even if the status is lost. */
   adopted: "db.my.domain/adopted",
   /** UID of the resource's namespace. Namespace names get reused, so a name does not identify a tenant. */

@@ -31,9 +31,9 @@ import type { Transport } from "../transport/transport.ts";
 import { apiConfiguration, send, type Via } from "./request.ts";
 
 /** The name of the ServiceAccount that the Helm chart creates, and of the application in labels. */
-const APPLICATION = "externaldatabase-copy";
+const APPLICATION = "externaldatabase-transfer";
 /** The chart's admission policy admits this type only in the namespace of the Jobs. */
-const SECRET_TYPE = "db.my.domain/copy";
+const SECRET_TYPE = "db.my.domain/transfer";
 const NOBODY = 65532;
 const OFFICIAL_IMAGE = "docker.io/library/postgres:{major}";
 const READY_FILE = "/tmp/ready";
@@ -42,7 +42,7 @@ const STREAM_DIR = "/stream";
 /** Deno opens a file in /dev only with all permissions. */
 const STREAMER_RESULT_FILE = "/termination-log";
 /** The names of the containers. */
-const PROGRAM = "copy";
+const PROGRAM = "transfer";
 const STREAMER = "streamer";
 /** The reasons for which a healthy container waits. */
 const STARTING_REASONS = ["ContainerCreating", "PodInitializing"];
@@ -140,7 +140,7 @@ function jobFor(request: JobRequest, pod: PodSettings): V1Job {
     : [program];
   const volumes = streamerEnv ? ["tmp", "stream"] : ["tmp"];
   const labels = { ...podLabels, "app.kubernetes.io/name": APPLICATION, [MANAGED_BY]: OPERATOR_NAME };
-  const annotations = { "db.my.domain/copy-for": `${resource.namespace}/${resource.name}` };
+  const annotations = { "db.my.domain/transfer-for": `${resource.namespace}/${resource.name}` };
   return {
     metadata: { name, labels, annotations },
     spec: {

@@ -75,7 +75,7 @@ export async function assertSecretWritesAreLimited(kube: Kube): Promise<void> {
     async () =>
       /ValidatingAdmissionPolicy/.test((await operator.run("create --dry-run=server -f -", token)).stderr),
   );
-  const copy = secret("copy", "db.my.domain/copy", MARKER);
+  const copy = secret("copy", "db.my.domain/transfer", MARKER);
   for (const foreign of [token, copy, secret("opaque", "Opaque", MARKER), secret("unmarked", BINDING)]) {
     await operator.denied("create -f -", foreign);
     await client(kube).ok("create -f -", foreign);

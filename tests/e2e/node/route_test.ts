@@ -44,7 +44,7 @@ async function visibleInJob(kube: Kube): Promise<string> {
   // A short-lived process can end before its environment is read.
   const look = "cat /proc/[0-9]*/{environ,cmdline} $(find /tmp /stream -type f) || true";
   return await succeeds(
-    kube.kubectl("exec", "-n", JOB_NAMESPACE, ...await pods(), "-c", "copy", "--", "bash", "-c", look),
+    kube.kubectl("exec", "-n", JOB_NAMESPACE, ...await pods(), "-c", "transfer", "--", "bash", "-c", look),
   );
 }
 

@@ -21,7 +21,7 @@ spec:
     - expression: >-
         {{- if .Values.jobs.enabled }}
         request.namespace == '{{ include "edb.jobNamespace" . }}' && request.operation == 'CREATE' &&
-        object.type == 'db.my.domain/copy' ||
+        object.type == 'db.my.domain/transfer' ||
         {{- end }}
         object == null || object.type.startsWith('servicebinding.io/') &&
         'db.my.domain/uid' in object.metadata.?labels.orValue({})

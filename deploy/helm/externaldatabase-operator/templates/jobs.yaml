@@ -17,7 +17,7 @@ metadata:
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: externaldatabase-copy
+  name: externaldatabase-transfer
   namespace: {{ $namespace }}
   labels: {{- $labels }}
 automountServiceAccountToken: false
