@@ -9,7 +9,7 @@ import type { ObjectKey } from "../api/schema.ts";
 import { type Bucket, BucketError, type ListedObject, MAX_OBJECTS } from "./bucket.ts";
 import { FILES, isClusterFolder, placeOf, type Series } from "./layout.ts";
 import { type Entry, Listing, type Tick } from "./listing.ts";
-import { schemaOf } from "./manifest.ts";
+import { FORMAT, hasNewerFormat, schemaOf } from "./manifest.ts";
 import { contentsOf, isTrusted, type Origin, type SeriesContents, summaryOf } from "./series.ts";
 
 /** How many documents one call reads at once. */
@@ -160,18 +160,33 @@ export class Catalog {
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  /** Reads a document from the bucket, and not from the cache. */
-  read(key: string, signal: AbortSignal): Promise<unknown> {
-    return this.#orStale(placeOf(key), () => this.bucket.read(key, signal));
+  /** Reads a document from the bucket, and not from the cache. One in a newer format is `unreadable`. */
+  async read(key: string, signal: AbortSignal): Promise<unknown> {
+    const document = await this.#orStale(placeOf(key), () => this.bucket.read(key, signal));
+    if (!hasNewerFormat(document)) return document;
+    const entry = this.#entry(key);
+    if (entry !== undefined) this.#listing.set(key, { ...entry, value: undefined, isNewer: true });
+    throw newerFormat(key);
   }
 
-  /** Writes a document. `beside` lists other new objects of its series. */
+  /** Returns whether a listed document has a newer format. It reads the document unless that is known. */
+  async isNewer(key: string, signal: AbortSignal): Promise<boolean> {
+    const entry = this.#entry(key);
+    if (entry === undefined) return false;
+    const isKnown = entry.isNewer || (schemaOf(key) !== undefined && !entry.isUnread);
+    if (!isKnown) await this.#load(placeOf(key)!, entry, signal);
+    return this.#entry(key)?.isNewer === true;
+  }
+
+  /** Writes a document, unless that would replace one in a newer format. `beside` lists other new objects of its series. */
   async write(
     key: string,
-    value: unknown,
+    fields: object,
     signal: AbortSignal,
     beside: readonly ListedObject[] = [],
   ): Promise<void> {
+    if (await this.isNewer(key, signal)) throw newerFormat(key);
+    const value = { format: FORMAT, ...fields };
     await this.#orStale(placeOf(key), () => this.bucket.write(key, value, signal));
     const written = { key, bytes: 0, version: "", value: schemaOf(key) && value };
     for (const entry of [...beside, written]) this.#listing.change(entry.key, entry);
@@ -180,6 +195,11 @@ export class Catalog {
   async delete(key: string, signal: AbortSignal): Promise<void> {
     await this.#orStale(placeOf(key), () => this.bucket.delete(key, signal));
     this.#listing.change(key, undefined);
+  }
+
+  #entry(key: string): Entry | undefined {
+    const place = placeOf(key);
+    return place && this.objectsOf(place).get(key);
   }
 
   #originOf(cluster: string): Origin {
@@ -279,13 +299,22 @@ export class Catalog {
     const listed = { key, bytes, version, writtenAt };
     let found: Entry | undefined;
     try {
-      found = { ...listed, value: schemaOf(key)?.safeParse(await this.bucket.read(key, signal)).data };
+      const document = await this.bucket.read(key, signal);
+      found = hasNewerFormat(document)
+        ? { ...listed, isNewer: true }
+        : { ...listed, value: schemaOf(key)?.safeParse(document).data };
     } catch (error) {
       if (!(error instanceof BucketError) || error.kind === "unavailable") throw error;
       if (error.kind === "unreadable") found = listed;
     }
     if (this.objectsOf(series).get(key) === entry) this.#listing.set(key, found);
   }
+}
+
+function newerFormat(key: string): BucketError {
+  const message =
+    `A newer operator wrote ${key} in a later format. Ask an administrator to upgrade the operator.`;
+  return new BucketError("unreadable", message);
 }
 
 function nameFolder(cluster: string, { namespace, name }: ObjectKey): string {

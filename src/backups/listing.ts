@@ -18,6 +18,8 @@ export interface Entry extends ListedObject {
   readonly isUnread?: boolean;
   /** The content of a valid document, as it was last read. */
   readonly value?: unknown;
+  /** Whether it is a document in a newer format. It then has no `value`. */
+  readonly isNewer?: boolean;
 }
 
 /** The objects of one series. */
@@ -134,8 +136,8 @@ export class Listing {
 }
 
 function entryOf(listed: ListedObject, known: Entry | undefined): Entry {
-  if (schemaOf(listed.key) === undefined) return listed;
-  return known?.version === listed.version ? known : { ...listed, isUnread: true, value: known?.value };
+  if (known?.version === listed.version) return known;
+  return schemaOf(listed.key) === undefined ? listed : { ...listed, isUnread: true, value: known?.value };
 }
 
 /** The tags are a large part of a manifest and rarely change, so a series keeps them in memory once. */

@@ -1,12 +1,23 @@
 /**
  * The documents that the operator keeps beside a dump. None holds a password or its verifier.
  *
+ * Later versions must read what this one writes, so a new field needs a default. See docs/reference/formats.md.
+ *
  * @module
  */
 import * as z from "zod";
-import { TRIAL_KINDS } from "../api/backups.ts";
+import { isObject } from "../util/json.ts";
 import { DISMISSAL, END_MARKER, FILES, type Folder } from "./layout.ts";
 
+/** The version in each document. Increase it only for a change that an older operator must not ignore. */
+export const FORMAT = 1;
+
+/** Returns whether a later version of the operator wrote a document that this one must leave alone. */
+export function hasNewerFormat(document: unknown): boolean {
+  return isObject(document) && typeof document.format === "number" && document.format > FORMAT;
+}
+
+const format = z.literal(FORMAT).optional();
 const time = z.iso.datetime();
 const tags = z.record(z.string(), z.string());
 
@@ -48,14 +59,20 @@ const obstacle = z.object({ message: z.string().max(1_024), needsAdministrator: 
 const prerequisites = z.string().max(64).optional();
 
 /** Schema of a description. The provider validates its `details`. */
-export const descriptionSchema = z.object({ database, obstacle, prerequisites, details: z.unknown() });
+export const descriptionSchema = z.object({
+  format,
+  database,
+  obstacle,
+  prerequisites,
+  details: z.unknown(),
+});
 
 /** What is written before a backup's Job starts. It is separate from the manifest, because every start reads those. */
 export type BackupDescription = z.infer<typeof descriptionSchema>;
 
 /** Schema of a manifest. */
 export const manifestSchema = z.object({
-  format: z.literal(1),
+  format,
   database,
   obstacle,
   prerequisites,
@@ -73,20 +90,21 @@ export type Manifest = z.infer<typeof manifestSchema>;
 
 /** Schema of a trial's result. It has an `error` if the dump could not be loaded. */
 const trialSchema = z.object({
+  format,
   time,
-  kind: z.enum(TRIAL_KINDS),
+  kind: z.enum(["Schema", "Full"]),
   error: z.string().max(1_024).optional(),
 });
 
 /** The result of a trial. */
 export type Trial = z.infer<typeof trialSchema>;
 
-const endMarkerSchema = z.object({ time, tags });
+const endMarkerSchema = z.object({ format, time, tags });
 
 /** The record of a purge, with the database's last tags. */
 export type EndMarker = z.infer<typeof endMarkerSchema>;
 
-const dismissalSchema = z.object({ time, tags, reason: z.enum(["Skipped", "Restored", "Replaced"]) });
+const dismissalSchema = z.object({ format, time, tags, reason: z.enum(["Skipped", "Restored", "Replaced"]) });
 
 /** The record that the tenant in `tags` does not need a database back. */
 export type Dismissal = z.infer<typeof dismissalSchema>;

@@ -33,8 +33,10 @@ export interface SeriesContents extends Series {
   readonly isRenamed: boolean;
   /** Newest first. With the origin `other`, only the newest is known. */
   readonly backups: readonly Backup[];
-  /** The folders whose manifest cannot be read, or whose files do not fit it. */
+  /** The folders whose manifest cannot be read, whose files do not fit it, or that a newer format concerns. */
   readonly unreadable: readonly Folder[];
+  /** Whether a document that concerns the series has a newer format. */
+  readonly hasNewerFormat: boolean;
   /** The folders without a manifest. */
   readonly incomplete: readonly Folder[];
   /** Set if the database was purged, or was about to be. */
@@ -139,7 +141,6 @@ function lastMarkerTime({ place, objects }: ListedSeries): number {
  */
 export function summaryOf<T extends ListedObject>(objects: readonly T[]): T[] {
   const newest = newestFolder(objects);
-  const isMarker = (key: string) => key.endsWith(END_MARKER) || key.endsWith(DISMISSAL);
   return objects.filter(({ key }) => isMarker(key) || (newest !== undefined && key.startsWith(newest)));
 }
 
@@ -175,12 +176,14 @@ function sortFolders({ place, objects }: ListedSeries, recorders: readonly Liste
     objects.keys().flatMap((key) => key.slice(place.series.length + 1).split("/").slice(0, -1)),
   );
   const [backups, unreadable, incomplete]: [Backup[], Folder[], Folder[]] = [[], [], []];
+  const newer = recorders.flatMap(({ objects }) => [...objects.values().filter(({ isNewer }) => isNewer)]);
   for (const id of [...ids].sort()) {
     const folder = { ...place, id, folder: `${place.series}/${id}` };
     const file = (name: keyof typeof FILES) => objects.get(`${folder.folder}/${FILES[name]}`);
     const entry = file("manifest");
     const manifest = entry?.value as Manifest | undefined;
-    if (manifest !== undefined && hasFiles(manifest, file)) {
+    if (newer.some((each) => concerns(each, id))) unreadable.push(folder);
+    else if (manifest !== undefined && hasFiles(manifest, file)) {
       const trials = valuesOf<Trial>(recorders, `${id}/${FILES.trial}`);
       const [trial] = trials.sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
       backups.push({ ...manifest, ...folder, trial });
@@ -191,5 +194,14 @@ function sortFolders({ place, objects }: ListedSeries, recorders: readonly Liste
       if (!isElsewhere) incomplete.push(folder);
     } else if (!entry.isUnread) unreadable.push(folder);
   }
-  return { backups: backups.sort(newestFirst), unreadable, incomplete };
+  return { backups: backups.sort(newestFirst), unreadable, incomplete, hasNewerFormat: newer.length > 0 };
+}
+
+/** Returns whether a document can say something about the backup with this ID. A marker concerns all earlier ones. */
+function concerns({ key, writtenAt = Infinity }: ListedObject, id: string): boolean {
+  return isMarker(key) ? Date.parse(timeInBackupId(id)) <= writtenAt : key.includes(`/${id}/`);
+}
+
+function isMarker(key: string): boolean {
+  return key.endsWith(END_MARKER) || key.endsWith(DISMISSAL);
 }

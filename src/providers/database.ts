@@ -49,10 +49,7 @@ export interface ReplacedDatabase {
  * - `switched`: the new database is the live one, but may not be open yet.
  * - `retired`: the new database is open, and this one is only kept as a precaution.
  */
-export const MOVE_STAGES = ["accepted", "stopped", "switched", "retired"] as const;
-
-/** One of {@linkcode MOVE_STAGES}. */
-export type MoveStage = typeof MOVE_STAGES[number];
+export type MoveStage = "accepted" | "stopped" | "switched" | "retired";
 
 /** What a database's record says about its restores and moves. */
 export interface TransferRecord {

@@ -7,7 +7,7 @@
 import { type BackupSettings, PATHS_SHOWN } from "../../api/backups.ts";
 import { type Bucket, BucketError } from "../../backups/bucket.ts";
 import { ANY_LIST, Catalog, type Depth } from "../../backups/catalog.ts";
-import type { Folder } from "../../backups/layout.ts";
+import type { Folder, Series } from "../../backups/layout.ts";
 import type { Tick } from "../../backups/listing.ts";
 import { isTrusted, type SeriesContents } from "../../backups/series.ts";
 import type { Reading } from "../../resource/view.ts";
@@ -117,6 +117,11 @@ export class BucketConnection {
   get unreadable(): Folder[] {
     const series = this.opened?.catalog.all.filter(isTrusted) ?? [];
     return series.flatMap(({ unreadable }) => unreadable).sort((a, b) => a.folder < b.folder ? -1 : 1);
+  }
+
+  /** The trusted series that a document in a newer format concerns. */
+  get newer(): Series[] {
+    return this.opened?.catalog.all.filter((each) => isTrusted(each) && each.hasNewerFormat) ?? [];
   }
 
   /** Starts the next round soon, unless the connection is backing off after a failure. */

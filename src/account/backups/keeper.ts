@@ -41,6 +41,8 @@ export interface BucketReport {
   readonly warnings: readonly string[];
   /** The folders that have a manifest, but no usable backup. */
   readonly unreadable: readonly string[];
+  /** The series that a document in a newer format concerns. */
+  readonly newer: readonly string[];
   readonly survey: Survey | undefined;
   /** The entries of `previousClusters` that have no backups in the bucket. */
   readonly missingClusters: readonly string[];
@@ -111,6 +113,7 @@ export class BackupKeeper {
       missingClusters = [],
       ownObjects = 0,
       unreadable = [],
+      newer = [],
       isReading = true,
     } = this.#connection ?? {};
     const outage = opened?.catalog.isFullyListed ? undefined : problem;
@@ -125,6 +128,7 @@ export class BackupKeeper {
       expiryProblem,
       warnings: warnings.filter((each) => each !== undefined),
       unreadable: unreadable.map(({ folder }) => folder),
+      newer: newer.map(({ series }) => series).sort(),
       survey,
       missingClusters,
     };

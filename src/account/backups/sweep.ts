@@ -73,6 +73,8 @@ export async function sweep(
       await catalog.readSeries(ownSeries(databaseKey), "all", signal);
     }
     for (const due of [...backups, ...leftovers]) {
+      // Unlike the other documents, a description is read only when it is needed.
+      if (!isFree(due) || await catalog.isNewer(`${due.folder}/${FILES.description}`, signal)) continue;
       // During the earlier removals, an attempt may have committed, or a trial may have failed.
       const current = expiryNow(databaseKey);
       if (![...current.backups, ...current.leftovers].some(({ id }) => id === due.id) || !isFree(due)) {
@@ -83,7 +85,8 @@ export async function sweep(
       if (leftovers.includes(due)) await catalog.bucket.abortUploads(due.folder, signal);
     }
     for (const { series, file } of expiryNow(databaseKey).markers) {
-      if (catalog.has(series, file)) await catalog.delete(`${series.series}/${file}`, signal);
+      const key = `${series.series}/${file}`;
+      if (catalog.has(series, file) && !await catalog.isNewer(key, signal)) await catalog.delete(key, signal);
     }
   }
 }

@@ -26,7 +26,7 @@ export function blockedCreates({ createProblem, isListed }: BucketReport): Verdi
 
 /** Returns the value of `BackupsReady`. */
 export function backupsReady(bucket: BucketReport): Verdict {
-  const { url, isListed, problem, expiryProblem, unreadable } = bucket;
+  const { url, isListed, problem, expiryProblem, unreadable, newer } = bucket;
   const result = (status: Verdict["status"], reason: string, message: string) => ({
     status,
     reason,
@@ -37,6 +37,11 @@ export function backupsReady(bucket: BucketReport): Verdict {
     return { status: "False", reason: "BucketUnavailable", message: normalize(problem) };
   }
   if (!isListed) return PENDING;
+  if (newer.length > 0) {
+    const message = `A newer operator wrote documents in a later format to ${somePaths(newer)}. ` +
+      "The backups that they concern are neither used nor expired. Upgrade the operator.";
+    return { status: "False", reason: "UnreadableBackups", message };
+  }
   if (unreadable.length > 0) {
     return result(
       "False",

@@ -5,7 +5,6 @@
  * @module
  */
 import * as z from "zod";
-import { MOVE_STAGES } from "../provider.ts";
 import { LOGIN_FIELDS } from "../sql/logins.ts";
 import { lockSchema } from "../sql/undelete.ts";
 import { localeSchema } from "./settings.ts";
@@ -91,7 +90,7 @@ export const recordSchema = z.looseObject({
      */
     move: z.looseObject({
       to: z.string(),
-      stage: z.enum(MOVE_STAGES),
+      stage: z.enum(["accepted", "stopped", "switched", "retired"]),
       digest: z.string().optional(),
       logins: z.array(z.string()).optional(),
       writes: z.string().optional(),

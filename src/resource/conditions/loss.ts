@@ -87,6 +87,9 @@ export function backupObstacle(ctx: Context, lost: readonly LostDatabase[]): str
     return "Only if this cluster replaces one that is gone for good, ask an administrator to add that one's ID to " +
       `recovery.previousClusters in class ${quote(ctx.view.class.name)}.`;
   }
+  if (listed.some(({ series }) => series.some(({ hasNewerFormat }) => hasNewerFormat))) {
+    return "They have a newer format. Ask an administrator to upgrade the operator.";
+  }
   const [newest] = listed.flatMap((each) => each.newest ?? []).sort(newestFirst);
   if (newest === undefined) {
     return "They cannot be read. Ask an administrator to check the class's ageIdentity and its condition BackupsReady.";

@@ -23,6 +23,7 @@ import { oneLine } from "./condition.ts";
 /** Each completes a sentence whose subject is the backup. */
 const FLAWS: Readonly<Record<BackupFlaw, string>> = {
   unreadable: "cannot be read. Ask an administrator to check the class's ageIdentity.",
+  newerFormat: "has a newer format. Ask an administrator to upgrade the operator.",
   otherTenant: "belongs to another tenant. Ask an administrator who has used the database since.",
   trialFailed: `did not load in its trial. ${UNLOADABLE_ADVICE}`,
   needsAdministrator: `has objects that only an administrator can create. ${UNLOADABLE_ADVICE}`,

@@ -19,8 +19,8 @@ import { restorePointsStatus } from "./restore_points.ts";
 /** Why the operator does not choose a restore point. A user can still request it, but it may not load. */
 export type PointFlaw = "emptied" | "predatesRestore" | "trialFailed" | "needsAdministrator" | "recreated";
 
-/** Why the operator does not choose the newest backup. With the last two, it is no restore point. */
-export type BackupFlaw = PointFlaw | "unreadable" | "otherTenant";
+/** Why the operator does not choose the newest backup. With the last three, it is no restore point. */
+export type BackupFlaw = PointFlaw | "unreadable" | "newerFormat" | "otherTenant";
 
 /** A cluster outside `previousClusters` that has used a database after its newest restore point. */
 export interface LaterCluster {
@@ -138,7 +138,12 @@ function closedAfter(
   const othersBackups = own.flatMap(({ backups }) => backups).filter((each) => !open.has(each));
   const id = [...unreadable, ...othersBackups.map(({ id }) => id)].sort().at(-1);
   if (id === undefined || isBefore(Date.parse(timeInBackupId(id)), point)) return undefined;
-  return { name: BACKUP_PREFIX + id, flaw: unreadable.includes(id) ? "unreadable" : "otherTenant" };
+  const name = BACKUP_PREFIX + id;
+  if (!unreadable.includes(id)) return { name, flaw: "otherTenant" };
+  return {
+    name,
+    flaw: [...own, ...awaited].some((each) => each.hasNewerFormat) ? "newerFormat" : "unreadable",
+  };
 }
 
 /** Returns when a series last got a backup or a marker, in milliseconds since the epoch, or 0. */

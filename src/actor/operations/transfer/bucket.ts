@@ -137,7 +137,6 @@ export async function commitBackup(
     const isEmpty = job.message?.split("\n").includes(WAS_EMPTY);
     const emptyBefore = backupFacts(run.stores.context())?.newestScheduled?.emptyStreak ?? 0;
     const manifest: Manifest = {
-      format: 1,
       database,
       dataTime,
       digests,
