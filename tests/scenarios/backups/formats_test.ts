@@ -1,0 +1,68 @@
+/**
+ * The operator was rolled back, and finds documents that a later version wrote.
+ *
+ * @module
+ */
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { DISMISSAL, END_MARKER } from "../../../src/backups/layout.ts";
+import { FORMAT } from "../../../src/backups/manifest.ts";
+import { exitsWith, lossTest } from "../recovery/loss_rig.ts";
+import { type BackupRig, DAY, LIST, SWEEP } from "./backup_rig.ts";
+
+/** The documents of a backup, and the markers of its series. */
+const KEYS: Record<string, (rig: BackupRig, backup: string) => string> = {
+  "manifest": ({ fileOf }, backup) => fileOf(backup, "manifest"),
+  "description": ({ fileOf }, backup) => fileOf(backup, "description"),
+  "trial's result": ({ fileOf }, backup) => fileOf(backup, "trial"),
+  "end marker": ({ fileOf }, backup) => fileOf(backup, "dump").split(backup)[0] + END_MARKER,
+  "dismissal": ({ fileOf }, backup) => fileOf(backup, "dump").split(backup)[0] + DISMISSAL,
+};
+
+/** Writes a document that keeps today's fields, so that only its format can stop the operator. */
+function upgrade({ bucket, fileOf, world }: BackupRig, backup: string, key: string): void {
+  const stored = bucket.objects.get(key) ?? bucket.objects.get(fileOf(backup, "manifest"))!;
+  const value = { ...stored.value as object, format: FORMAT + 1 };
+  bucket.tamper(key, { ...stored, path: key, value, writtenAt: world.clock.now() });
+}
+
+function objectsOf({ bucket }: BackupRig, backup: string, key: string) {
+  return [...bucket.objects].filter(([each]) => each.includes(backup) || each === key);
+}
+
+for (const [document, keyOf] of Object.entries(KEYS)) {
+  lossTest(`a newer ${document} is reported, and neither expired nor overwritten`, async (rig, backup) => {
+    const key = keyOf(rig, backup);
+    upgrade(rig, backup, key);
+    const before = objectsOf(rig, backup, key);
+    await rig.world.run(LIST);
+    await rig.skip(DAY);
+    await rig.skip(15 * DAY);
+    assertEquals([objectsOf(rig, backup, key), rig.backupsReady()], [before, "False/UnreadableBackups"]);
+    assertStringIncludes(JSON.stringify(rig.classes.get("gold")!.status), "Upgrade the operator");
+    assertEquals(rig.world.condition("orders", "BackedUp"), "True/BackedUp");
+
+    rig.edit({ recoveryWindow: "0s" });
+    rig.world.cluster.delete("default", "orders");
+    await rig.world.run(SWEEP);
+    await rig.skip(15 * DAY);
+    assertEquals(objectsOf(rig, backup, key), before);
+  });
+
+  lossTest(
+    `recover waits for an upgrade if the newest backup has a newer ${document}`,
+    async (rig, backup) => {
+      const key = keyOf(rig, backup);
+      const original = rig.bucket.objects.get(key);
+      upgrade(rig, backup, key);
+      rig.loseAll();
+      assertStringIncludes(await exitsWith(1, rig), "upgrade the operator");
+      assertEquals(rig.status().providerId, undefined);
+
+      if (original === undefined) rig.bucket.objects.delete(key);
+      else rig.bucket.tamper(key, original);
+      await rig.world.run(LIST);
+      await exitsWith(0, rig);
+      assertEquals(rig.status().transferHistory?.[0]?.source.backup, backup);
+    },
+  );
+}
