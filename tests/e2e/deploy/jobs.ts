@@ -29,7 +29,7 @@ const request = (name: string) => ({
 });
 const container = (state: Manifest, started = false) => ({
   containerStatuses: [{
-    name: "copy",
+    name: "transfer",
     image: "postgres:17",
     imageID: "",
     ready: false,

@@ -121,8 +121,8 @@ export async function manageUsers(reader: Reader): Promise<void> {
   await reader.follow(USERS, "Use your own password", { PASSWORD });
   assertEquals(await reader.secret("orders-connection", "password"), PASSWORD);
   await reader.assertHasRow();
-  // The plugin rotates the other users, unless their overlap still lasts.
-  await reader.run("kubectl delete secret orders-reports && kubectl edb reconcile orders");
+  // The plugin rotates the other users, unless their overlaps still last.
+  await reader.run("kubectl delete secret orders-app orders-reports && kubectl edb reconcile orders");
   const others = await reader.secret("orders-reports");
   assertStringIncludes(await reader.run("kubectl edb rotate orders 2>&1"), "secret/orders-password");
   assertEquals([await logsIn(await reader.secret()), await logsIn(others)], [true, false]);
