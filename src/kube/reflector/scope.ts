@@ -1,6 +1,6 @@
 /**
  * Applies lists and watch events to a reflector's cache. Whatever would take an object back in time is first
- * checked with a quorum read (see `restore.ts`), and never applied.
+ * checked with a quorum read (see `rewind.ts`), and never applied.
  *
  * @module
  */

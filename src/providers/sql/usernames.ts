@@ -2,7 +2,7 @@
  * The rules for `spec.username` and `users[].username` that PostgreSQL and MySQL share.
  *
  * A chosen name stands in for a login's generated name, and the server itself says for which: see
- * `postgres/role_names.ts` and `mysql/usernames.ts`.
+ * `postgres/usernames.ts` and `mysql/usernames.ts`.
  *
  * @module
  */

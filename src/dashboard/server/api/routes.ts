@@ -1,5 +1,5 @@
 /**
- * The routes of the read-only JSON API. `types.ts` defines the responses.
+ * The routes of the read-only JSON API. `model/responses.ts` defines the responses.
  *
  * @module
  */

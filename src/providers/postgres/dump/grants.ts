@@ -1,5 +1,5 @@
 /**
- * Repeats a source's grants in a copy. As in `copy/revokes.ts`, the target generates the statements from its own
+ * Repeats a source's grants in a copy. As in `revokes.ts`, the target generates the statements from its own
  * catalogs, so a source can neither inject anything through a name nor choose a role that the operator did not list.
  *
  * @module
