@@ -1,6 +1,7 @@
 /** A permission that is not granted must be an error. In a terminal, Deno would otherwise ask for it. */
 import { assert, assertEquals } from "@std/assert";
 import { globSync } from "node:fs";
+import project from "../deno.json" with { type: "json" };
 import { read, ROOT } from "./docs/support.ts";
 
 /** Matches a Deno command that runs or installs a program, in shell or JSON syntax, up to the end of that command. */
@@ -17,7 +18,8 @@ Deno.test("no task, image, released plugin or documented command asks for a perm
   ];
   const commands: string[] = [];
   for (const path of globSync(patterns, { cwd: ROOT })) {
-    const text = (await read(path)).replaceAll("\\\n", "");
+    const text = (await read(path)).replaceAll("\\\n", "")
+      .replaceAll("$(deno task -q plugin-flags)", project.tasks["plugin-flags"].command);
     for (const [command] of text.matchAll(COMMAND)) commands.push(`${path}: ${command}`);
   }
   for (const kind of ["deno run", "deno install", "deno compile", 'deno", "run']) {

@@ -19,11 +19,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      # The test node has never run with cgroup v2, which GitHub's runners use, so only nightly.yaml runs it.
       - id: list
-        env:
-          # The test node has never run with cgroup v2, which GitHub's runners use, so a release does not wait for it.
-          SKIPPED: ${{ github.ref_type == 'tag' && 'node' || '' }}
-        run: .ci/run --list | jq -Rnr '"groups=\([inputs] - [env.SKIPPED])"' >> "$GITHUB_OUTPUT"
+        run: .ci/run --list | jq -Rnr '"groups=\([inputs] - ["node"])"' >> "$GITHUB_OUTPUT"
   run:
     name: ${{ matrix.group }}
     needs: list
@@ -33,12 +31,10 @@ jobs:
         group: ${{ fromJSON(needs.list.outputs.groups) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    # .ci/run installs Debian packages, and the test node creates namespaces, mounts and cgroups.
+    # .ci/run installs Debian packages.
     container:
       image: node:22-bookworm
-      options: --privileged --init --cgroupns=host
-      # The test node's overlay mounts cannot be stored on the container's own overlay.
-      volumes: [/tmp]
+      options: --init
     steps:
       - uses: actions/checkout@v6
         with:
@@ -67,9 +63,9 @@ jobs:
         run: |
           for platform in linux-amd64:x86_64-unknown-linux-gnu linux-arm64:aarch64-unknown-linux-gnu \
             darwin-amd64:x86_64-apple-darwin darwin-arm64:aarch64-apple-darwin; do
-            deno compile --target "${platform#*:}" --output dist/plugin/kubectl-edb --no-config --no-check --no-prompt \
-              --allow-run=kubectl,psql,mysql,mariadb --allow-write=/tmp --allow-env='PG*,LD_*,DYLD_*' --ignore-env \
-              src/plugin/main.ts
+            # shellcheck disable=SC2046 # Each flag is a separate word.
+            deno compile --target "${platform#*:}" --output dist/plugin/kubectl-edb \
+              $(deno task -q plugin-flags) src/plugin/main.ts
             deno run -A tools/release/plugin.ts dist/plugin
             tar -czf "dist/release/kubectl-edb-${platform%:*}.tar.gz" -C dist/plugin \
               kubectl-edb kubectl_complete-edb LICENSE LICENSE.deno third_party

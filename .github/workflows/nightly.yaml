@@ -15,10 +15,11 @@ jobs:
         part: [unit, bugs, simulation, e2e, workload, node, old_kubernetes, old_mysql, new_mysql]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
-    # The same container as in checks.yaml.
+    # .ci/run installs Debian packages, and the test node creates namespaces, mounts and cgroups.
     container:
       image: node:22-bookworm
       options: --privileged --init --cgroupns=host
+      # The test node's overlay mounts cannot be stored on the container's own overlay.
       volumes: [/tmp]
     steps:
       - uses: actions/checkout@v6

@@ -1,12 +1,12 @@
 /** The workflows, and the files that the release workflow publishes. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { globSync } from "node:fs";
 import { writeAssets } from "../../../tools/release/assets.ts";
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
 import { findKind, helm, helmBinary, parseManifests, ROOT, succeeds } from "../support/helm.ts";
 import { NAME } from "../support/installed.ts";
 import { findBinary } from "../support/kube.ts";
-import { run } from "../support/process.ts";
+import { run, runOrThrow } from "../support/process.ts";
 
 Deno.test("actionlint accepts the workflows", async () => {
   const files = globSync(`${ROOT}.github/workflows/*`);
@@ -14,10 +14,15 @@ Deno.test("actionlint accepts the workflows", async () => {
   assertEquals([files.length, code, stdout + stderr], [3, 0, ""]);
 });
 
-Deno.test("the released plugin has the permissions of the documented installation", () => {
-  const [released, documented] = [".github/workflows/checks.yaml", "deno.json"]
-    .map((path) => /--allow-run=kubectl\S*( --\S+)*/.exec(Deno.readTextFileSync(ROOT + path))![0]);
-  assertEquals(released, documented);
+Deno.test("the released plugin prints no notice on a machine without database clients", async () => {
+  const workflow = Deno.readTextFileSync(`${ROOT}.github/workflows/checks.yaml`).replaceAll("\\\n", "");
+  const [, flagsAndScript] = /deno compile .* --output \S+ (.*)/.exec(workflow)!;
+  // `deno compile` downloads a runtime from outside the package registries, so `deno run` gets its flags instead.
+  const script = `deno() { "$0" "$@"; }; PATH=/nonexistent; deno run ${flagsAndScript} version`;
+  await runOrThrow(Deno.execPath(), ["cache", "--no-config", `${ROOT}src/plugin/libraries.ts`]);
+  const { code, stdout, stderr } = await run("bash", ["-c", script, Deno.execPath()], { cwd: ROOT });
+  assertEquals([code, stderr], [0, ""]);
+  assertStringIncludes(stdout, OPERATOR_VERSION);
 });
 
 Deno.test("the released chart and install.yaml run the published image", async () => {
