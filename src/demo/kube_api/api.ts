@@ -21,8 +21,8 @@ export interface EmbeddedApiOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log?: Logger;
-  /** The number of changes to keep for resuming watches and paginated lists. @default 10_000 */
-  readonly historyLimit?: number;
+  /** Holds the objects. @default an empty store */
+  readonly store?: Store;
 }
 
 /** An in-memory Kubernetes API. */
@@ -39,9 +39,9 @@ const RESOURCE_ROUTES = API_ROOTS
 
 /** Creates an API that contains the namespaces `default` and `kube-system`. */
 export function createEmbeddedApi(options: EmbeddedApiOptions): EmbeddedApi {
-  const { clock, random, log = silentLogger } = options;
+  const { clock, random, log = silentLogger, store = new Store() } = options;
   const closed = new AbortController();
-  const registry = new Registry(new Store(options.historyLimit), clock, random);
+  const registry = new Registry(store, clock, random);
   for (const name of ["default", "kube-system"]) {
     registry.create(NAMESPACES, undefined, { metadata: { name } });
   }

@@ -3,6 +3,7 @@ import { createEmbeddedApi, type EmbeddedApiOptions } from "../../../src/demo/ku
 import { ApiError } from "../../../src/demo/kube_api/errors.ts";
 import { decodeProtobuf } from "../../../src/demo/kube_api/protobuf.ts";
 import { serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
+import { Store } from "../../../src/demo/kube_api/store.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { type Fetch, kubeContract } from "../../contract/kube/suite.ts";
@@ -26,7 +27,7 @@ Deno.test("The embedded API satisfies the Kubernetes contract", async (t) => {
 });
 
 Deno.test("A page or watch that is older than the change log returns 410", async () => {
-  using api = start({ historyLimit: 1 });
+  using api = start({ store: new Store(1) });
   const { metadata } = await (await api.fetch(`${NAMESPACES}?limit=1`)).json();
   for (const name of ["a", "b"]) {
     await api.fetch(NAMESPACES, { method: "POST", body: JSON.stringify({ metadata: { name } }) });
