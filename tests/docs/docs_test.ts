@@ -22,7 +22,8 @@ const DOCUMENTS = [
 
 const SOURCES = ["src", "deploy", "crds", "examples", "bench", "tools", "tests"]
   .flatMap((folder) => filesIn(folder, ""))
-  .filter((path) => /\.(tsx?|html|yaml|json|txt|tpl|sh)$/.test(path));
+  .filter((path) => /\.(tsx?|html|yaml|json|txt|tpl|sh)$/.test(path))
+  .filter((path) => !/^tests\/samples\/.*\//.test(path)); // The samples keep the messages of their version.
 
 /** Asserts that the first group of every match of `pattern` is valid, in all documents. */
 async function assertAllValid(

@@ -63,7 +63,7 @@ export async function serveTls(server: PostgresServer, hba = "hostssl"): Promise
 
 /** Runs SQL, by default as the superuser. */
 export async function sql<Row extends object = Record<string, unknown>>(
-  server: PostgresServer,
+  server: Pick<PostgresServer, "urlOf">,
   text: string,
   part: Parameters<PostgresServer["urlOf"]>[0] = {},
 ): Promise<Row[]> {

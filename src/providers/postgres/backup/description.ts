@@ -83,7 +83,8 @@ const record = z.object(recordSchema.shape).pick({
   grantedUsers: true,
 });
 
-const schema = z.object({
+/** Schema of the `details` in a backup's description. */
+export const detailsSchema = z.object({
   major: z.int().min(1).max(999),
   namespace: name.optional(),
   owner: name,
@@ -115,7 +116,7 @@ export function parseDescription(value: unknown): Blueprint {
   const invalid = (why: string) =>
     new ProviderError("rejected", `The backup's description ${why}.`, { code: "InvalidBackup" });
   if (JSON.stringify(value ?? null).length > MAX_LENGTH) throw invalid(`has over ${MAX_LENGTH} characters`);
-  const { data, error } = schema.safeParse(value);
+  const { data, error } = detailsSchema.safeParse(value);
   if (error === undefined) return data;
   // The value itself can be a secret setting.
   throw invalid(`is invalid at .${printable(error.issues[0]!.path.join("."))}`);
