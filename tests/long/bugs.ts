@@ -244,10 +244,10 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: [' ${database.tags[TAG.uid] ?? ""}', ""],
     test: ["tests/scenarios/undelete/skip_test.ts", "lapses"],
   },
-  "a copy of a backup counts as a skip": {
+  "every dismissal counts as a skip": {
     file: "src/resource/model/choice.ts",
     edit: ['reason === "Skipped" && ', ""],
-    test: ["tests/scenarios/recovery/skip_backups_test.ts", "goes on waiting"],
+    test: ["tests/scenarios/recovery/skip_backups_test.ts", "nobody has skipped it"],
   },
   "backups that appear late count as skipped": {
     file: "src/resource/conditions/skips.ts",

@@ -99,6 +99,14 @@ export class BackupOracle {
     });
   }
 
+  /** Returns whether a database had a backup at a time, in milliseconds since the epoch, that a wrong clock dated later. */
+  hadFutureBackup(id: string, at: number): boolean {
+    return this.#backupsOf(id).some((folder) =>
+      this.backend.bucket.objects.get(`${folder}/${FILES.manifest}`)!.writtenAt < at &&
+      this.#timeOf(folder) > at
+    );
+  }
+
   /** Lists the resources that are in sync, but still lack a backup or its trial. */
   unfinished(): string[] {
     return this.backend.world.store.all().flatMap(({ metadata: { name }, status = {} }) => {

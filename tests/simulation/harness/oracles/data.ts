@@ -144,6 +144,10 @@ export class DataOracle {
       ) ?? {};
       const isReady = status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True");
       if (!live || !isReady || spec?.paused || spec?.managementPolicy === "ObserveOnly") return [];
+      // An administrator can grant an old database that has forgotten its move. The operator then only warns.
+      if (
+        this.world.store.all().some(({ status }) => status?.adopted && status.providerId === old.cloud.id)
+      ) return [];
       const isReachable = this.storage.acceptsWrites(old) && !this.servers.isGone(old.cloud.id);
       return isReachable ? `${old.cloud.id} is open beside ${live.cloud.id}` : [];
     });

@@ -178,8 +178,15 @@ export class FinalPhases {
       this.until = this.world.time + STEP_MS;
       return;
     }
+    // Once its date has come, such a backup counts as the newest. If its data is outdated, another must follow.
+    const hadFutureBackup = (id = "") =>
+      this.world.transfers?.backupOracle.hadFutureBackup(
+        id,
+        this.world.clock.now() - IDLE_POLLS * this.plan.pollMs,
+      );
     const changes = store.since(before.rv).filter((c) =>
       ![c.before, c.object].some((o) => this.retries.isRetrying(o)) &&
+      !hadFutureBackup(c.object.status?.providerId) &&
       !readinessExpired(c.before, c.object) && !purgeTimePassed(c.before, c.object)
     )
       .map((c) => `${c.object.metadata.name} by ${c.by}`);
