@@ -3,7 +3,9 @@ import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@st
 import { ANNOTATION, PASSWORD_LABEL } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 import { assertQuiet, HOUR, MINUTE, POLL_INTERVAL, provision, SECOND } from "../../support/fleet.ts";
+import { takingChosenPasswords } from "../../support/overlay.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { LoginsRig, loginsTest, MAIN, READER, REPORTS } from "./logins_rig.ts";
 
@@ -274,7 +276,7 @@ Deno.test("without a watch, a new value arrives with the next poll or reconcile"
 Deno.test("a provider for a cloud refuses the field, and creates nothing", () =>
   inWorld({ passwords: "always" }, async (world) => {
     put(world, FIRST);
-    world.start();
+    world.start({ provider: takingChosenPasswords(world.provider()), allowAdoption: true });
     world.cluster.create("default", "orders", FROM_VAULT);
     world.cluster.create("default", "bills", { users: [{ ...REPORTS, ...FROM_VAULT }] });
     await world.run(HOUR);
@@ -283,4 +285,22 @@ Deno.test("a provider for a cloud refuses the field, and creates nothing", () =>
       "False/InvalidSpec",
     ]);
     assertEquals([world.cloud.databases(), world.secrets.store.all().length], [[], 1]);
+  }));
+
+Deno.test("a resource that is repointed while its source is missing waits for that", () =>
+  inWorld({ passwords: "always" }, async (world) => {
+    put(world, FIRST);
+    world.start({ provider: takingChosenPasswords(world.provider()), allowAdoption: true });
+    await provision(world, "orders", FROM_VAULT);
+    put(world, undefined);
+    const { id } = world.cloud.insert({ name: "restored", engine: "postgres", version: "14.2", sizeGb: 20 });
+    world.cluster.edit("default", "orders", { providerId: id });
+    await world.run(HOUR);
+    assertEquals([world.condition("orders", "Ready"), loginWorks(world.cloud, id, FIRST)], [
+      UNAVAILABLE,
+      false,
+    ]);
+    put(world, SECOND_VALUE);
+    await world.available("orders");
+    assert(loginWorks(world.cloud, id, SECOND_VALUE));
   }));

@@ -3,7 +3,12 @@
  *
  * @module
  */
-import { isPending, ownerUid, passwordOf } from "../../../../src/actor/connection_secret/secret.ts";
+import {
+  credentialsOf,
+  isPending,
+  ownerUid,
+  passwordOf,
+} from "../../../../src/actor/connection_secret/secret.ts";
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import { backupIdOf } from "../../../../src/api/point_names.ts";
 import { isOlderVersion } from "../../../../src/api/resource_version.ts";
@@ -465,8 +470,12 @@ function lacksSource(world: PlannedWorld, object: ExternalDatabase): boolean {
   return object.spec.passwordSecretRef !== undefined && chosenPassword(world, object) === undefined;
 }
 
-function hasPassword({ kube }: PlannedWorld, { metadata }: ExternalDatabase): boolean {
-  return kube.secrets.all().some((s) => ownerUid(s) === metadata.uid && passwordOf(s) !== undefined);
+/** An adopted database never gets the password of the database that the resource had before. */
+function hasPassword({ kube }: PlannedWorld, { metadata, status }: ExternalDatabase): boolean {
+  return kube.secrets.all().filter((secret) => ownerUid(secret) === metadata.uid).map(credentialsOf)
+    .some(({ password, providerId = status?.providerId }) =>
+      password !== undefined && (!status?.adopted || isSameDatabase(providerId, status.providerId))
+    );
 }
 
 /** Returns whether the requested Secret exists and does not belong to the resource. */
