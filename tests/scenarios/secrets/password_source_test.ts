@@ -276,7 +276,7 @@ Deno.test("without a watch, a new value arrives with the next poll or reconcile"
 Deno.test("a provider for a cloud refuses the field, and creates nothing", () =>
   inWorld({ passwords: "always" }, async (world) => {
     put(world, FIRST);
-    world.start({ provider: takingChosenPasswords(world.provider()), allowAdoption: true });
+    world.start();
     world.cluster.create("default", "orders", FROM_VAULT);
     world.cluster.create("default", "bills", { users: [{ ...REPORTS, ...FROM_VAULT }] });
     await world.run(HOUR);

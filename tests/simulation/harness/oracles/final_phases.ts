@@ -12,6 +12,7 @@ import {
   confirmAbsences,
   convergenceProblems,
   countActors,
+  learnedOfMove,
   purgeTimePassed,
   readinessExpired,
 } from "./liveness.ts";
@@ -187,7 +188,8 @@ export class FinalPhases {
     const changes = store.since(before.rv).filter((c) =>
       ![c.before, c.object].some((o) => this.retries.isRetrying(o)) &&
       !hadFutureBackup(c.object.status?.providerId) &&
-      !readinessExpired(c.before, c.object) && !purgeTimePassed(c.before, c.object)
+      !readinessExpired(c.before, c.object) && !purgeTimePassed(c.before, c.object) &&
+      !learnedOfMove(c.before, c.object)
     )
       .map((c) => `${c.object.metadata.name} by ${c.by}`);
     if (changes.length > 0) this.fail("S5", `resources written while in sync: ${changes.join(", ")}`);

@@ -668,3 +668,11 @@ export function purgeTimePassed(before: ExternalDatabase | undefined, after: Ext
     object?.status?.conditions?.some(({ message }) => message.includes(text)) ?? false;
   return says("The purge is due at", before) && says("The purge waits", after);
 }
+
+/** Returns whether the periodic check of a refused adoption has just found that its database has moved. */
+export function learnedOfMove(before: ExternalDatabase | undefined, after: ExternalDatabase): boolean {
+  const saysMoved = ({ status }: ExternalDatabase) =>
+    status?.conditions?.some(({ message }) => message.includes("because it has moved")) ?? false;
+  return before !== undefined && condition(before, "Ready") === "False/Conflict" && !saysMoved(before) &&
+    saysMoved(after);
+}
