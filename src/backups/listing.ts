@@ -18,7 +18,7 @@ export interface Entry extends ListedObject {
   readonly isUnread?: boolean;
   /** The content of a valid document, as it was last read. */
   readonly value?: unknown;
-  /** Whether it is a document in a newer format. It then has no `value`. */
+  /** Whether a later version of the operator wrote it in a format that this one cannot read. If so, `value` is unset. */
   readonly isNewer?: boolean;
 }
 

@@ -68,7 +68,7 @@ function currentFields(): Field[] {
   );
 }
 
-/** Returns the text of `fields.txt`, with one line for each field: `PATH required|optional TYPE...`. */
+/** Lists every field that the operator can store, one per line, such as `manifest.dataTime required string`. */
 export function listFields(): string {
   return currentFields().map(({ path, isRequired, accepts }) =>
     `${path} ${isRequired ? "required" : "optional"} ${accepts.join(" ")}\n`

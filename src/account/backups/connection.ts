@@ -119,7 +119,7 @@ export class BucketConnection {
     return series.flatMap(({ unreadable }) => unreadable).sort((a, b) => a.folder < b.folder ? -1 : 1);
   }
 
-  /** The trusted series that a document in a newer format concerns. */
+  /** The series of this cluster and its previous clusters that have a document in a newer format. */
   get newer(): Series[] {
     return this.opened?.catalog.all.filter((each) => isTrusted(each) && each.hasNewerFormat) ?? [];
   }

@@ -41,7 +41,7 @@ export interface BucketReport {
   readonly warnings: readonly string[];
   /** The folders that have a manifest, but no usable backup. */
   readonly unreadable: readonly string[];
-  /** The series that a document in a newer format concerns. */
+  /** The paths of the series that have a document in a newer format. */
   readonly newer: readonly string[];
   readonly survey: Survey | undefined;
   /** The entries of `previousClusters` that have no backups in the bucket. */

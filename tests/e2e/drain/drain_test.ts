@@ -137,7 +137,7 @@ Deno.test("kubectl edb drain", async (t) => {
       await rotating.ns.deleteAll();
       await rotating.ns.applyFromBackup(backup, true);
       await rotating.ns.waitFor("db", ({ status }) => status?.endpoint?.endsWith(`:${to.port}`) === true);
-      // The restored status says Ready until the operator has looked for the Secret.
+      // The status from the backup already says Ready, although the operator may not have recreated the Secret yet.
       await until("the Secret exists", async () => await rotating.ns.secret("db-connection") !== undefined);
       await rotating.assertOn(to);
     },

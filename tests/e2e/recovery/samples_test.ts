@@ -1,4 +1,4 @@
-/** Today's operator uses what each version has stored in tests/samples/. Its clock continues from the sample's. */
+/** Runs the current operator on the data in tests/samples/, with its clock set to when that data was written. */
 import { cpSync, existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { assert, assertEquals } from "@std/assert";
@@ -44,7 +44,7 @@ async function openCluster(stack: AsyncDisposableStack, sample: Sample, store = 
   return { cluster, bucket };
 }
 
-/** Does what `start --local-jobs` does, but in this process and with the cluster's clock. */
+/** Runs the operator with local Jobs. It runs in this process, so that it can use the cluster's shifted clock. */
 async function runOperator(stack: AsyncDisposableStack, { clock, kubeconfig, dir }: SampleCluster) {
   const invocation = await parseCommandLine(
     ["start", "--local-jobs", "--listen=127.0.0.1:0", "--poll-interval=10s"],
@@ -71,7 +71,7 @@ async function runOperator(stack: AsyncDisposableStack, { clock, kubeconfig, dir
   });
 }
 
-/** Loads a sample's dump into a new server, and returns the operator's URL for that. */
+/** Starts a database server with a sample's data. Returns the URL with which the operator connects to it. */
 async function loadServer(
   stack: AsyncDisposableStack,
   sample: Sample,

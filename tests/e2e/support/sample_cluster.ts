@@ -1,4 +1,4 @@
-/** What the script that writes the samples shares with the tests that use them. @module */
+/** The test cluster for tests/samples/write.ts, and for the tests that load its samples. @module */
 import { assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { changesServer, isOpen, requestIdOf, type TransferKind } from "../../../src/api/transfer.ts";

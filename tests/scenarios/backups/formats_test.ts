@@ -9,7 +9,7 @@ import { FORMAT } from "../../../src/backups/manifest.ts";
 import { exitsWith, lossTest } from "../recovery/loss_rig.ts";
 import { type BackupRig, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
-/** The documents of a backup, and the markers of its series. */
+/** Returns the bucket key of each kind of document that has a format version. */
 const KEYS: Record<string, (rig: BackupRig, backup: string) => string> = {
   "manifest": ({ fileOf }, backup) => fileOf(backup, "manifest"),
   "description": ({ fileOf }, backup) => fileOf(backup, "description"),

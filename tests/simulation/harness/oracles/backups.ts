@@ -99,7 +99,7 @@ export class BackupOracle {
     });
   }
 
-  /** Returns whether a database had a backup at a time, in milliseconds since the epoch, that a wrong clock dated later. */
+  /** Returns whether a backup was written before `at` (milliseconds since the epoch), but is dated after it. */
   hadFutureBackup(id: string, at: number): boolean {
     return this.#backupsOf(id).some((folder) =>
       this.backend.bucket.objects.get(`${folder}/${FILES.manifest}`)!.writtenAt < at &&

@@ -179,7 +179,8 @@ export class FinalPhases {
       this.until = this.world.time + STEP_MS;
       return;
     }
-    // Once its date has come, such a backup counts as the newest. If its data is outdated, another must follow.
+    // A clock that was ahead can date a backup in the future. When that date arrives, the backup becomes the
+    // newest although its data is old, so the operator rightly takes another.
     const hadFutureBackup = (id = "") =>
       this.world.transfers?.backupOracle.hadFutureBackup(
         id,

@@ -470,7 +470,7 @@ function lacksSource(world: PlannedWorld, object: ExternalDatabase): boolean {
   return object.spec.passwordSecretRef !== undefined && chosenPassword(world, object) === undefined;
 }
 
-/** An adopted database never gets the password of the database that the resource had before. */
+/** Returns whether the resource's Secrets have a password. After an adoption, it must be for the adopted database. */
 function hasPassword({ kube }: PlannedWorld, { metadata, status }: ExternalDatabase): boolean {
   return kube.secrets.all().filter((secret) => ownerUid(secret) === metadata.uid).map(credentialsOf)
     .some(({ password, providerId = status?.providerId }) =>
