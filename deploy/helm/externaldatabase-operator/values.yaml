@@ -149,7 +149,7 @@ serviceAccount:
   name: ""
   annotations: {}
 
-# See docs/reference/performance.md for sizing.
+# See docs/reference/performance.md for sizing. With a memory limit above 512Mi, the operator uses more memory and less CPU time.
 resources:
   requests: { cpu: 100m, memory: 256Mi }
   limits: { memory: 512Mi }

@@ -147,6 +147,31 @@ Deno.test("the chart installs the alerts and the Grafana dashboard unchanged", (
   assertEquals(JSON.parse(data[`${NAME}.json`]), JSON.parse(read(`${CHART}/files/dashboard.json`)));
 });
 
+Deno.test("the memory limit sets the V8 flags and the threshold of the memory alert", async () => {
+  const limits = [
+    { value: "resources=null", mebibytes: 512, savesMemory: true },
+    { value: "resources.limits.memory=500M", mebibytes: 476, savesMemory: true },
+    { value: "resources.limits.memory=768Mi", mebibytes: 768, savesMemory: false },
+    { value: "resources.limits.memory=1.5Gi", mebibytes: 1536, savesMemory: false },
+    { value: "resources.limits.memory=1073741824", mebibytes: 1024, savesMemory: false },
+  ];
+  for (const { value, mebibytes, savesMemory } of limits) {
+    const objects = await renderChart(`--set=prometheusRule.enabled=true,${value}`);
+    assertEquals(
+      podOf(objects).containers[0].command.join().includes("--optimize-for-size"),
+      savesMemory,
+      value,
+    );
+    assertStringIncludes(
+      JSON.stringify(findKind(objects, "PrometheusRule")),
+      `process_resident_memory_bytes / (${mebibytes} * 1024 * 1024)`,
+    );
+  }
+  const { code, stderr } = await helm(["template", CHART, "--set=resources.limits.memory=768m"]);
+  assertEquals(code, 1);
+  assertStringIncludes(stderr, "resources.limits.memory");
+});
+
 Deno.test("disabled objects are not rendered", async () => {
   const objects = await renderChart("--set=podDisruptionBudget.enabled=false,jobs.enabled=false");
   assertNotMatch(JSON.stringify(objects), /EDB_JOB_NAMESPACE|db\.my\.domain\/copy'|"jobs"/);

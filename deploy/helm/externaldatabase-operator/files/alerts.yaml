@@ -306,7 +306,7 @@ groups:
             The operator needs more CPU. It can lose leadership if the delay exceeds 10 seconds. Raise the container's CPU
             request or limit.
       - alert: ExternalDatabaseMemory
-        # 512 MiB is the chart's default memory limit. Update this rule if you change resources.limits.memory.
+        # The chart replaces the 512 MiB with resources.limits.memory. If you load this file yourself, use your limit.
         expr: >-
           (deno_heap_used_bytes / deno_heap_limit_bytes > 0.85
           or process_resident_memory_bytes / (512 * 1024 * 1024) > 0.9)

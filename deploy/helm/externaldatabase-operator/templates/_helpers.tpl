@@ -64,6 +64,24 @@ matchConditions:
 {{- end -}}
 {{- end -}}
 
+{{/* The operator's memory limit, in MiB. A missing limit counts as the default one. */}}
+{{- define "edb.memoryLimit" -}}
+{{- $limit := ((.Values.resources).limits).memory | default "512Mi" | toString -}}
+{{- $suffix := regexFind "[A-Za-z]*$" $limit -}}
+{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 -}}
+{{- $unit := get $units $suffix | required "resources.limits.memory must be a size such as 768Mi or 1Gi" -}}
+{{- div (mulf (trimSuffix $suffix $limit) $unit) $units.Mi -}}
+{{- end -}}
+
+{{/* The image's V8 flags save memory at the cost of CPU time. A limit above 512Mi makes that unnecessary. */}}
+{{- define "edb.v8Flags" -}}
+{{- if gt (include "edb.memoryLimit" . | int) 512 -}}
+--heap-growing-percent=30,--max-semi-space-size=16
+{{- else -}}
+--heap-growing-percent=30,--max-semi-space-size=2,--optimize-for-size
+{{- end -}}
+{{- end -}}
+
 {{/* host:port of a URL. */}}
 {{- define "edb.hostOf" -}}
 {{- $url := urlParse . -}}

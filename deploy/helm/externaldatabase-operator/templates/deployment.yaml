@@ -90,13 +90,13 @@ spec:
           {{- with .Values.image.pullPolicy }}
           imagePullPolicy: {{ . }}
           {{- end }}
-          # Repeats the image's entry point in order to set the allowed hosts and paths.
+          # Repeats the image's entry point in order to set the V8 flags, and the allowed hosts and paths.
           command:
             - deno
             - run
             - --cached-only
             - --no-prompt
-            - --v8-flags=--heap-growing-percent=30,--max-semi-space-size=2,--optimize-for-size
+            - --v8-flags={{ include "edb.v8Flags" . }}
             - --allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE,HTTP_PROXY,HTTPS_PROXY,ALL_PROXY,NO_PROXY,http_proxy,https_proxy,all_proxy,no_proxy
             - --ignore-env
             - --allow-read={{ join "," $read }}

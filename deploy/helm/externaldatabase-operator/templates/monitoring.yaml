@@ -39,7 +39,8 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
+  {{- $limit := printf "(%s * 1024 * 1024)" (include "edb.memoryLimit" .) }}
+  {{- .Files.Get "files/alerts.yaml" | replace "(512 * 1024 * 1024)" $limit | nindent 2 }}
 {{- end }}
 {{- if .Values.grafanaDashboard.enabled }}
 ---
