@@ -3,12 +3,12 @@
  *
  * @module
  */
-import { parse } from "yaml";
 import { parseQuantity } from "../src/api/quantity.ts";
+import { findKind, helm, parseManifests, succeeds } from "../tests/e2e/support/helm.ts";
 import type { BackgroundCommand } from "../tests/e2e/support/process.ts";
 import { runOrThrow } from "../tests/e2e/support/process.ts";
 import { imageCommand } from "../tools/release/bundle.ts";
-import { readFile, USES_NPM_STD } from "../tools/release/packages.ts";
+import { USES_NPM_STD } from "../tools/release/packages.ts";
 
 /** Which operator to measure. */
 export interface Build {
@@ -19,19 +19,13 @@ export interface Build {
 }
 
 /** The V8 flags of this checkout's image, for a controller that has no image. */
-export const V8_FLAGS = imageCommand("").args
-  .filter((arg) => arg.startsWith("--v8-flags="));
+export const V8_FLAGS = imageCommand("").args.filter(isV8Flags);
 
 const BUILD_MS = 600_000;
 
-/** The chart's default memory limit, in bytes. */
-const MEMORY_LIMIT = parseQuantity(
-  parse(readFile("deploy/helm/externaldatabase-operator/values.yaml")).resources.limits.memory,
-);
-
 /**
  * Builds the operator in `dir`, and returns its `start` command, to which the caller appends flags. The operator
- * can read `dir` and the folders in `read`. A bundle runs with its own image's flags, and the chart's memory limit.
+ * can read `dir` and the folders in `read`. A bundle runs with its own image's flags, and its own chart's memory settings.
  */
 export async function startCommand(
   { checkout, unbundled }: Build,
@@ -54,9 +48,26 @@ export async function startCommand(
   await tool("tools/release/bundle.ts", `${dir}/app`);
   const image: { imageCommand: typeof imageCommand } = await import(`${checkout}/tools/release/bundle.ts`);
   const { args, env } = image.imageCommand(`${dir}/app`, [dir, ...read]);
+  const { v8Flags, limitBytes } = await memorySettings(checkout);
   return {
     command: `${import.meta.dirname}/limited_deno.sh`,
-    args: [...args, ...start],
-    env: { ...env, DENO: command, MEMORY_LIMIT: `${MEMORY_LIMIT}` },
+    args: [...args.map((arg) => isV8Flags(arg) ? v8Flags : arg), ...start],
+    env: { ...env, DENO: command, LIMIT_BYTES: `${limitBytes}` },
   };
+}
+
+/** Returns what a checkout's chart gives the operator. `MEMORY_LIMIT`, such as `768Mi`, replaces the default limit. */
+async function memorySettings(checkout: string): Promise<{ v8Flags: string; limitBytes: number }> {
+  const limit = Deno.env.get("MEMORY_LIMIT");
+  const values = limit ? [`--set=resources.limits.memory=${limit}`] : [];
+  const chart = `${checkout}/deploy/helm/externaldatabase-operator`;
+  const objects = parseManifests(await succeeds(helm(["template", chart, ...values])));
+  const [{ command, resources }] = findKind(objects, "Deployment").spec.template.spec.containers;
+  const limitBytes = parseQuantity(resources.limits.memory);
+  if (limitBytes === undefined) throw new Error("MEMORY_LIMIT must be a size such as 768Mi or 1Gi");
+  return { v8Flags: command.find(isV8Flags), limitBytes };
+}
+
+function isV8Flags(arg: string): boolean {
+  return arg.startsWith("--v8-flags=");
 }
