@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { DISMISSAL, END_MARKER } from "../../../src/backups/layout.ts";
 import { FORMAT } from "../../../src/backups/manifest.ts";
+import { backupsIn } from "../../support/points.ts";
 import { exitsWith, lossTest } from "../recovery/loss_rig.ts";
 import { type BackupRig, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
@@ -57,6 +58,8 @@ for (const [document, keyOf] of Object.entries(KEYS)) {
       rig.loseAll();
       assertStringIncludes(await exitsWith(1, rig), "upgrade the operator");
       assertEquals(rig.status().providerId, undefined);
+      await rig.world.run(SWEEP);
+      assertEquals(rig.backupsReady(), "False/UnreadableBackups");
 
       if (original === undefined) rig.bucket.objects.delete(key);
       else rig.bucket.tamper(key, original);
@@ -66,3 +69,17 @@ for (const [document, keyOf] of Object.entries(KEYS)) {
     },
   );
 }
+
+lossTest(
+  "a lost server's database waits for an upgrade, although it has an older backup",
+  async (rig, older) => {
+    await rig.skip(DAY);
+    const backup = backupsIn(rig.status())!.at(-1)!.id;
+    assertNotEquals(backup, older);
+    const lost = await rig.lose();
+    upgrade(rig, backup, rig.fileOf(backup, "manifest"));
+    await rig.world.run(LIST);
+    assertStringIncludes(await exitsWith(1, rig), "upgrade the operator");
+    assertEquals([rig.status().providerId, rig.open()], [lost, ["a"]]);
+  },
+);
