@@ -25,7 +25,8 @@ const BUILD_MS = 600_000;
 
 /**
  * Builds the operator in `dir`, and returns its `start` command, to which the caller appends flags. The operator
- * can read `dir` and the folders in `read`. A bundle runs with its own image's flags, and its own chart's memory settings.
+ * can read `dir` and the folders in `read`. A bundle runs with the command of its checkout's Dockerfile, and with
+ * the V8 flags and the memory limit of its checkout's Helm chart.
  */
 export async function startCommand(
   { checkout, unbundled }: Build,
@@ -56,7 +57,10 @@ export async function startCommand(
   };
 }
 
-/** Returns what a checkout's chart gives the operator. `MEMORY_LIMIT`, such as `768Mi`, replaces the default limit. */
+/**
+ * Renders a checkout's Helm chart, and returns the V8 flags and the memory limit of the operator's container.
+ * The environment variable `MEMORY_LIMIT`, such as `768Mi`, overrides the chart's default limit.
+ */
 async function memorySettings(checkout: string): Promise<{ v8Flags: string; limitBytes: number }> {
   const limit = Deno.env.get("MEMORY_LIMIT");
   const values = limit ? [`--set=resources.limits.memory=${limit}`] : [];

@@ -64,7 +64,7 @@ matchConditions:
 {{- end -}}
 {{- end -}}
 
-{{/* The operator's memory limit, in MiB. A missing limit counts as the default one. */}}
+{{/* The operator's memory limit, in MiB. If the container has no limit, this is 512. */}}
 {{- define "edb.memoryLimit" -}}
 {{- $limit := ((.Values.resources).limits).memory | default "512Mi" | toString -}}
 {{- $suffix := regexFind "[A-Za-z]*$" $limit -}}
@@ -73,7 +73,7 @@ matchConditions:
 {{- div (mulf (trimSuffix $suffix $limit) $unit) $units.Mi -}}
 {{- end -}}
 
-{{/* The image's V8 flags save memory at the cost of CPU time. A limit above 512Mi makes that unnecessary. */}}
+{{/* The operator's V8 flags. Up to a memory limit of 512Mi, they save memory, as in the Dockerfile. Above it, they save CPU time. */}}
 {{- define "edb.v8Flags" -}}
 {{- if gt (include "edb.memoryLimit" . | int) 512 -}}
 --heap-growing-percent=30,--max-semi-space-size=16
