@@ -189,3 +189,6 @@ export const MAX_HELD = 500;
 
 /** The flag for the kubectl commands that messages recommend. Flux removes the fields of kubectl's own managers. */
 export const OWN_FIELD_MANAGER = "--field-manager=edb";
+
+/** The maximum length of a condition's message, as in Kubernetes' `metav1.Condition`. */
+export const MAX_CONDITION_MESSAGE = 32_768;

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { ANNOTATION, TAG } from "../../api/constants.ts";
+import { ANNOTATION, MAX_CONDITION_MESSAGE, TAG } from "../../api/constants.ts";
 import { withPoints } from "../../api/listed_points.ts";
 import { outdatedCrdMessage } from "../../api/dropped_fields.ts";
 import { offersRecovery } from "../../api/restore_points.ts";
@@ -339,7 +339,7 @@ function condition(
   { status, reason, message, fromProvider }: ConditionValue,
   object: ExternalDatabase,
 ): TimelessCondition {
-  const text = oneLine(message);
+  const text = oneLine(message, MAX_CONDITION_MESSAGE);
   // Keep the previous message if the provider error differs only in IDs or times, to avoid a status write.
   const previous = fromProvider &&
     object.status?.conditions?.find((c) =>

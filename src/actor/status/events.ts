@@ -7,6 +7,7 @@ import { ANNOTATION } from "../../api/constants.ts";
 import type { Condition, ExternalDatabase } from "../../api/schema.ts";
 import type { EventRecord } from "../../kube/port.ts";
 import type { Database } from "../../providers/provider.ts";
+import { MAX_LINE } from "../../resource/conditions/condition.ts";
 import { skippedNotice } from "../../resource/conditions/predecessors.ts";
 import type { Context } from "../../resource/context.ts";
 import { isServerNewer } from "../../resource/model/drift.ts";
@@ -167,7 +168,8 @@ function emitSyncEvent(env: OperationEnv, before: ExternalDatabase, after: Exter
     type: is.reason === "Paused" ? "Normal" : "Warning",
     reason: is.reason,
     action: after.metadata.deletionTimestamp === undefined ? "Reconcile" : "Delete",
-    note: is.message,
+    // SQL that is cut off must not be run.
+    note: is.message.length > MAX_LINE ? "The cause and the fix are in the Synced condition." : is.message,
   });
 }
 

@@ -15,7 +15,7 @@ export function postgresImportSql(database: string, operator: string): string[] 
   return `GRANT CONNECT ON DATABASE ${identifier(database)} TO ${identifier(operator)};
 DO ${quote} DECLARE o pg_roles; BEGIN
   SELECT r.* INTO STRICT o FROM pg_roles r JOIN pg_database ON datdba = r.oid WHERE datname = ${name};
-  IF o.oid < 16384 OR o.rolsuper OR o.rolcreaterole OR o.rolreplication OR o.rolbypassrls
+  IF o.oid < 16384 OR o.rolsuper OR o.rolcreatedb OR o.rolcreaterole OR o.rolreplication OR o.rolbypassrls
     OR o.oid IN (SELECT member FROM pg_auth_members) OR (SELECT count(*) FROM pg_database WHERE datdba = o.oid) > 1
   THEN RAISE WARNING 'The owner % has another database or other privileges, so this database needs a new owner.', o.rolname
     USING HINT = 'Create the resource. Its message has the statements.';

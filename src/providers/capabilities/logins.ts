@@ -85,7 +85,7 @@ export interface Logins {
   test?(id: string, credentials: LoginCredentials, options: CallOptions): Promise<string | undefined>;
   /**
    * Returns the cause and the fix if every tenant has access to an imported database, or if its main user, whose
-   * credentials these are, cannot use its tables. It changes nothing.
+   * credentials these are, cannot use or alter its objects. It changes nothing.
    */
   inspectImport?(
     id: string,

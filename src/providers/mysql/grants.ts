@@ -7,6 +7,7 @@
  * @module
  */
 import { tryParseJson } from "../../util/json.ts";
+import { printable } from "../classify.ts";
 import type { Writer } from "../sql/undelete.ts";
 import { isError, isStatementError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
@@ -41,6 +42,8 @@ export const TABLE_PRIVILEGES =
 
 /** Logins wait while a REVOKE runs, so one statement names only this many users. */
 const USERS_PER_REVOKE = 100;
+/** How many statements always fit into a condition. The next check gives the rest. */
+const MAX_OPEN_GRANTS = 100;
 const QUOTED = "`(?:[^`]|``)+`";
 const WRITES = ["insert", "update", "delete", "create", "drop", "alter"];
 const PUBLIC_GRANT = new RegExp(
@@ -115,10 +118,38 @@ export async function setupProblem(
 
 /** Returns the problem and its fix if a known grant opens the database with this name to everyone. */
 export async function openGrant(session: Session, engine: Engine, name: string): Promise<string | undefined> {
-  const open = (await knownGrants(session, engine, name)).find(reachesEveryone);
-  return open && `Every tenant has privileges on ${open.object}. ` +
-      "Other users that need them must get grants of their own first. " +
-      `Ask an administrator to run: REVOKE ALL ON ${open.object} FROM ${open.grantee}`;
+  const open = (await knownGrants(session, engine, name)).filter(reachesEveryone);
+  return open.length > 0 ? describeOpen(open.slice(0, 1)) : undefined;
+}
+
+/** Like {@linkcode openGrant} for an imported database. It names the users that may depend on those grants. */
+export async function openImport(
+  session: Session,
+  engine: Engine,
+  name: string,
+): Promise<string | undefined> {
+  const open = (await knownGrants(session, engine, name)).filter(reachesEveryone);
+  if (open.length === 0) return undefined;
+  const usersIn = (source: string) =>
+    session.query<{ user: string }>(`SELECT DISTINCT user AS user FROM ${source}
+      AND user NOT IN ('', SUBSTRING_INDEX(USER(), '@', 1)) AND user NOT REGEXP '^(mysql|mariadb)[.]' ORDER BY 1`);
+  const users = await usersIn("mysql.user WHERE super_priv = 'N' AND host <> ''").catch((error) =>
+    isError(error, "forbidden")
+      ? usersIn(`information_schema.processlist WHERE db = ${literal(name)}`)
+      : Promise.reject(error)
+  );
+  const others = (await withTenancy(session, users)).filter(({ isTenant }) => !isTenant).map(({ user }) =>
+    user
+  );
+  return `${describeOpen(open.slice(0, MAX_OPEN_GRANTS), others)};`;
+}
+
+function describeOpen(open: readonly Grant[], users: readonly string[] = []): string {
+  const examples = users.length > 0 ? `, such as any of ${printable(users.join(", "), 2_000)},` : "";
+  const revokes = open.map(({ object, grantee }) => `REVOKE ALL ON ${object} FROM ${grantee}`);
+  return `Every tenant has privileges on ${open[0]!.object}. ` +
+    `Other users that need them${examples} must get grants of their own first. ` +
+    `Ask an administrator to run: ${revokes.join("; ")}`;
 }
 
 function reachesEveryone({ user, object, grantee }: Grant): boolean {

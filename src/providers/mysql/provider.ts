@@ -15,7 +15,7 @@ import { ServerSet } from "../sql/servers.ts";
 import type { ServerListOptions } from "../sql/server_list.ts";
 import { checkUsername } from "../sql/usernames.ts";
 import { asProviderError, failure, loginRefusal } from "./errors.ts";
-import { openGrant } from "./grants.ts";
+import { openImport } from "./grants.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { PLUGINS } from "./passwords.ts";
 import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
@@ -89,10 +89,8 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
     remove: inSession((database) => database.delete()),
     lock: inSession((database, request) => database.lock(request)),
     purge: inSession((database, request) => database.purge(request)),
-    async inspectImport(server, { name }, call) {
-      const problem = await server.pool.run(call, (session) => openGrant(session, server.info!.engine, name));
-      return problem && `${problem};`;
-    },
+    inspectImport: (server, { name }, call) =>
+      server.pool.run(call, (session) => openImport(session, server.info!.engine, name)),
     testLogin({ pool, usersRequireTls }, id, call, credentials) {
       // The operator's own TLS would hide that clients which follow the Secret are refused.
       const stale = usersRequireTls ? undefined : "the user requires TLS, but the class no longer does";

@@ -51,12 +51,12 @@ export function storedCondition(object: ExternalDatabase, type: ConditionType): 
   return stored && { status: stored.status, reason: stored.reason as Reason, message: stored.message };
 }
 
-/** Maximum length of a condition message, in UTF-16 code units. It leaves room for SQL with long names. */
+/** Maximum length of an Event's message and of most others, in UTF-16 code units. Only an import's SQL needs more. */
 export const MAX_LINE = 1_024;
 
 /** Removes control characters from a message and truncates it. */
-export function oneLine(message: string): string {
-  return truncateText(withoutUnsafe(message), MAX_LINE);
+export function oneLine(message: string, max = MAX_LINE): string {
+  return truncateText(withoutUnsafe(message), max);
 }
 
 /**

@@ -146,6 +146,9 @@ const HINTS: Readonly<Record<string, string>> = {
     "The database was not deleted. Remove the existing snapshot, or set spec.deletionPolicy to Delete or Retain.",
 };
 
+/** The longest error that leaves room for the retry delay and the advice. */
+const MAX_CAUSE = 850;
+
 /** Error classes that usually clear without user action. */
 export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unknown", "busy", "throttled"]);
 
@@ -155,6 +158,10 @@ export function failureCondition(failure: Failure, user?: string, usualReason?: 
   if (reason === "CrdOutdated") return unknown(reason, failure.message);
   if ((isRefusal(failure) && failure.operation !== "writeSecret") || failure.code === "DataRemains") {
     return no(reason, oneLine(failure.message));
+  }
+  // A provider sends so long a message only for SQL, which must stay whole.
+  if (failure.errorClass === "rejected" && failure.message.length > MAX_CAUSE) {
+    return no(reason, failure.message);
   }
   const what = OPERATION_LABELS[failure.operation];
   // An error about a database or Secret that has another owner names UIDs that the user needs. Skip

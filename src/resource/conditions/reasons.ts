@@ -315,7 +315,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   ImportIncomplete: {
     actionBy: "user",
     means:
-      "Every tenant on the server has access to an imported database, or its login cannot use tables that other roles own, or the operator could not check that yet.",
+      "Every tenant on the server has access to an imported database, or its login cannot use or alter objects that other roles own, or the operator could not check that yet.",
     operator:
       "Keeps managing the database, and checks again after each poll. It does not change these grants or owners.",
     user: "Ask an administrator to run the statements in the message.",

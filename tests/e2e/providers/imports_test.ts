@@ -1,11 +1,9 @@
 /** Imports databases that are in the wrong class, open to all tenants or unusable. @module */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { codeBlocks, read } from "../../docs/support.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { hold, outcome } from "../postgres/tenants.ts";
 import { fixIn } from "../support/managed.ts";
 import { connect, startMysql } from "../support/mysql.ts";
-import { runOrThrow } from "../support/process.ts";
 import { TestCluster } from "./cluster.ts";
 
 async function messageOf(cluster: TestCluster, name: string, reason: string, mention = ""): Promise<string> {
@@ -51,24 +49,12 @@ for (const major of [14, 18] as const) {
     );
     await assertRejects(() => query("legacy", "DELETE FROM audit"), Error, "permission denied");
     await assertRejects(() => query("neighbor", "SELECT"), Error, "permission denied");
-    await cluster.edit("legacy", { users: [] });
-    await cluster.until(
-      "the user's removal",
-      async () => (await cluster.secret("legacy", "-reports")).uri === undefined,
-    );
-    await cluster.edit("legacy", { users });
-    await cluster.ready("legacy");
     await query("legacy", 'TABLE "My App".t', "-reports");
 
-    // These tables appear later, and their statements do not fit into one message.
+    // These tables appear later.
     await admin(Array.from({ length: 40 }, (_, n) => `CREATE TABLE later_${n} (id serial)`).join("; "));
     await cluster.reconcile("legacy");
     await fix();
-    const script = codeBlocks(await read("docs/tasks/administrator/import.md")).find(({ text }) =>
-      text.includes("gexec")
-    )!;
-    await Deno.writeTextFile(`${cluster.dir}/all.sql`, script.text.replace("postgres", "admin"));
-    await runOrThrow("psql", ["-Xf", `${cluster.dir}/all.sql`, server.urlOf({ database: "legacy" })]);
     await cluster.reconcile("legacy");
     await cluster.ready("legacy");
     await query("legacy", "INSERT INTO later_9 DEFAULT VALUES");
@@ -77,7 +63,6 @@ for (const major of [14, 18] as const) {
 
 Deno.test("the statements that close an imported database keep its logins, and name those that lose access", async () => {
   await using server = await newServer(16);
-  // The grants for these do not fit into one message.
   const apps = Array.from({ length: 25 }, (_, n) => `App ${n}`);
   for (const role of [...apps, "legacy_owner", "reader", "stranger"]) {
     await sql(server, `CREATE ROLE "${role}" LOGIN PASSWORD 'old'`);
@@ -96,13 +81,9 @@ Deno.test("the statements that close an imported database keep its logins, and n
   await cluster.apply("legacy", { providerId: "legacy" });
   const logIn = (user: string, password = "old") => outcome(server, { user, password, database: "legacy" });
 
-  for (const mention of ["App 0", "REVOKE"]) {
-    const message = await messageOf(cluster, "legacy", "ImportIncomplete", mention);
-    assertStringIncludes(message, "stranger");
-    await sql(server, fixIn(message).join("; "));
-    for (const role of [...apps, "legacy_owner", "reader"]) assertEquals(await logIn(role), "ok", role);
-    await cluster.reconcile("legacy");
-  }
+  await sql(server, fixIn(await messageOf(cluster, "legacy", "ImportIncomplete", "stranger")).join("; "));
+  for (const role of [...apps, "legacy_owner", "reader"]) assertEquals(await logIn(role), "ok", role);
+  await cluster.reconcile("legacy");
   await cluster.ready("legacy");
   const { username, password } = await cluster.secret("neighbor");
   assertEquals([await logIn(username!, password), await logIn("stranger")], ["42501", "42501"]);
@@ -126,7 +107,7 @@ Deno.test("an import is not Synced before the operator could log in to check it"
 Deno.test("an import from MariaDB is led to its class, and is not Synced while PUBLIC has access", async () => {
   await using postgres = await newServer(16);
   await using mariadb = await startMysql("mariadb");
-  await mariadb.sql("CREATE DATABASE db_legacy; GRANT SELECT ON db_legacy.* TO PUBLIC");
+  await mariadb.sql("CREATE DATABASE db_legacy; GRANT SELECT ON db_legacy.* TO PUBLIC; CREATE USER nightly");
   await using cluster = await TestCluster.start({ provider: "postgres" }, {
     servers: postgres.urlOf(OPERATOR),
   });
@@ -158,7 +139,7 @@ Deno.test("an import from MariaDB is led to its class, and is not Synced while P
 
   for (const name of ["legacy", "fresh"]) await cluster.edit(name, { className: "usable" });
   await cluster.ready("fresh");
-  await mariadb.sql(fixIn(await messageOf(cluster, "legacy", "ImportIncomplete")).join("; "));
+  await mariadb.sql(fixIn(await messageOf(cluster, "legacy", "ImportIncomplete", "nightly")).join("; "));
   await cluster.reconcile("legacy");
   await cluster.ready("legacy");
   using neighbor = await connect({ uri: (await cluster.secret("fresh")).uri! });

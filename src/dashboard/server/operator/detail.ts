@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { MAX_CONDITION_MESSAGE } from "../../../api/constants.ts";
 import { isDuration } from "../../../api/duration.ts";
 import { isOpen } from "../../../api/transfer.ts";
 import { backupTimes } from "../../../resource/queries/backup_times.ts";
@@ -117,7 +118,7 @@ function conditionOf(runner: RunnerView, type: ConditionType): ConditionView[] {
   const stored = storedCondition(runner.object, type);
   const condition = currentCondition(runner, type);
   if (condition === undefined) return [];
-  const message = oneLine(condition.message);
+  const message = oneLine(condition.message, MAX_CONDITION_MESSAGE);
   return [{
     type,
     status: condition.status,

@@ -94,7 +94,8 @@ function otherOwner(row: CatalogRow, owner: string): string {
   const statements = [
     ...(row.has_role ? [] : [`CREATE ROLE ${role} ADMIN ${operator}`]),
     `ALTER DATABASE ${database} OWNER TO ${role}`,
-    `REVOKE ALL ON DATABASE ${database} FROM PUBLIC`,
+    // An import's old logins may depend on that grant. Its own check closes it without harm to them.
+    ...(isCreated(row.key) ? [`REVOKE ALL ON DATABASE ${database} FROM PUBLIC`] : []),
     `GRANT CONNECT ON DATABASE ${database} TO ${operator}`,
   ];
   return `Database ${database} is owned by role "${printable(row.owner!)}" instead of the role that the ` +

@@ -80,7 +80,7 @@ export async function checkRowSecurity(
   const { others, forced, suspended } = findings;
   if (others.length > 0) {
     const cause = `Row-level security hides rows of ${listed(others)} from the source's owner, ` +
-      "because another role owns that. ";
+      "because another role owns that. Unless it is a superuser, first grant it the owner role, or it loses access. ";
     const how = "in that database, if its owner may see and change all rows";
     throw cannotCopy(withWholeStatements(
       others.map((table) => `ALTER TABLE ${printable(table, 1_024)} OWNER TO ${identifier(found.owner)}`),

@@ -100,12 +100,14 @@ function requireUnprivileged(roles: readonly CreatedRole[]): void {
 
 /**
  * If role $1 does not exist, selects a login that it may have become: an unknown member of its group $2. An owner
- * role ($3) often has other members, but only the operator's switch to it when they connect. $4 is its chosen name.
+ * role ($3) often has other members, so those count only if they switch to it when they connect, and the
+ * operator is a member of them. That spares an import's old logins. $4 is its chosen name.
  */
 const RENAMED = `SELECT rolname::text AS name FROM pg_roles r JOIN pg_auth_members ON member = r.oid
 WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = $1) AND roleid = to_regrole(quote_ident($2))
   AND (rolcanlogin OR rolname = $4) AND NOT ${IS_CREATED("r.rolname")} AND NOT ${IS_OPERATOR("r.oid")}
-  AND (NOT $3 OR EXISTS (SELECT FROM pg_db_role_setting WHERE setrole = r.oid AND 'role=' || $2 = ANY(setconfig)))
+  AND (NOT $3 OR (rolname = $4 OR pg_has_role(r.oid, 'MEMBER'))
+    AND EXISTS (SELECT FROM pg_db_role_setting WHERE setrole = r.oid AND 'role=' || $2 = ANY(setconfig)))
 ORDER BY rolname = $4 DESC, 1 LIMIT 1`;
 
 /** Throws if one of these logins is enabled and missing, but may only have been renamed or lost its mark. */

@@ -120,11 +120,15 @@ export async function excessOf(inner: Session, login: string, access: Access): P
   return rows.map(({ what }) => `a ${access} login can ${printable(what, 160)}`);
 }
 
-/** Like {@linkcode excessOf}, with the statements that end the excess and take nothing from the owner role. */
+/**
+ * Like {@linkcode excessOf}, with the statements that end the excess and take nothing from the owner role. It names
+ * an import's `oldLogins`, which may depend on a grant to `PUBLIC`.
+ */
 export async function excessProblem(
   inner: Session,
   { login, group, owner }: Readonly<Record<"login" | "group" | "owner", string>>,
   access: Access,
+  oldLogins: readonly string[] = [],
 ): Promise<string | undefined> {
   const [excess] = await findExcess(inner, login, access);
   if (excess === undefined) return undefined;
@@ -134,7 +138,9 @@ export async function excessProblem(
   const fix = revocable
     ? `Connect as the main user to run: ${revoke};`
     : askToRun(keep + revoke, `in database ${database}`);
-  return printable(`A ${access} login can ${what}. ${fix}`, 1_024);
+  const affected = printable(oldLogins.filter((name) => name !== owner).join(", "), 150);
+  const warning = affected && `First grant that to those of these logins that need it: ${affected}. `;
+  return printable(`A ${access} login can ${what}. ${warning}${fix}`, 1_024);
 }
 
 /** Describes a routine through which other logins can act as the owner, if there is one. */

@@ -47,7 +47,7 @@ import {
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { replacedOf } from "../catalog/siblings.ts";
 import { closeSiblings } from "./sibling_access.ts";
-import { endAccess, force } from "./access.ts";
+import { endAccess, force, otherLogins } from "./access.ts";
 import { refuseRenamed } from "./altered_users.ts";
 import { HAS_DEPENDENTS, ifNameTaken, isContended, sqlState } from "../errors.ts";
 import { requireConfined } from "./imported.ts";
@@ -251,10 +251,16 @@ async function grantRights(
   const existing = await ownRoles(session, key);
   const others = ownerLogins(found, existing).map((role) => role.name);
   const grants = creatorGrants(found, record, existing);
+  const oldLogins = isCreated(key) ? [] : await otherLogins(session, found);
   await visit(session, found, async (inner) => {
     if (access !== "Owner") {
       const group = groupOf(found, access);
-      const problem = await excessProblem(inner, { login: usernameOf(row, n), group, owner }, access);
+      const problem = await excessProblem(
+        inner,
+        { login: usernameOf(row, n), group, owner },
+        access,
+        oldLogins,
+      );
       if (problem !== undefined) throw unsafe(problem);
       // A group has nothing if it or the database was created again.
       if (isNewUser || !await hasGrants(inner, group)) {
@@ -510,5 +516,5 @@ async function dropSlot(session: Session, { key, row }: CatalogEntry, slot: numb
 }
 
 function unsafe(why: string): ProviderError {
-  return new ProviderError("rejected", why, { code: "UnsafeLogin" });
+  return new ProviderError("rejected", why, { code: "UnsafeLogin", maxLength: 1_024 });
 }

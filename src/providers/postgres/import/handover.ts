@@ -1,0 +1,166 @@
+/**
+ * Gives an imported database's objects to its owner role, and takes nothing from their former owners.
+ *
+ * `REASSIGN OWNED` cannot do that. It would also give away a role's other databases and `SECURITY DEFINER` routines.
+ *
+ * @module
+ */
+import { literal } from "../statements.ts";
+import { RIGHTS } from "../users/privileges.ts";
+import { named, type Remedy } from "./remedy.ts";
+import { type Holder, IS_USERS_GROUP, OBJECTS, type Survey } from "./survey.ts";
+
+const among = (roles: readonly Holder[]) =>
+  `(${roles.map(({ name }) => `${literal(name)}::regrole`).join(", ")})`;
+
+/** Returns the remedies for the role `owner`, which is quoted for SQL. It owns the database, or is about to. */
+export function handover(survey: Survey, owner: string): Remedy[] {
+  const isNew = owner !== survey.owner;
+  const others = survey.holders.filter(({ name }) => name !== owner);
+  const givers = others.filter((role) =>
+    role.isApplication && (role.hasObjects || (isNew && !role.isSuperuser))
+  );
+  const members = givers.filter(({ isSuperuser }) => !isSuperuser);
+  const guests = others.filter((role) => !role.isApplication && (isNew ? role.hasTables : role.hidesTables));
+  return [
+    ...(givers.length > 0 ? [changeOwners(survey, givers, owner)] : []),
+    ...(members.length > 0
+      ? [membership(members, owner, survey), shareLaterObjects(survey, members, owner)]
+      : []),
+    ...(guests.length > 0 ? [shareTables(guests, owner)] : []),
+  ];
+}
+
+function changeOwners({ hasUsers }: Survey, givers: readonly Holder[], owner: string): Remedy {
+  const target = literal(owner);
+  const keptIds = givers.flatMap((role) => role.keptIds);
+  const exceptions = keptIds.length > 0 ? ` AND id NOT IN (${keptIds.join(", ")})` : "";
+  const handed = `SELECT * FROM objects WHERE owner IN ${among(givers)} AND NOT definer${exceptions}`;
+  const logins = givers.filter(({ isAdministrator }) => !isAdministrator);
+  const steps = [
+    // A sequence follows its table, and the new owner of a table needs rights on the schema.
+    `SELECT format('ALTER %s %s OWNER TO %s', kind, identity, ${target}),
+      CASE type WHEN 'schema' THEN 1 WHEN 'sequence' THEN 3 ELSE 2 END FROM handed`,
+    // What the application may do with the objects that stay, the Secret's login may do too.
+    logins.length > 0 &&
+    `SELECT format('GRANT %s ON %s %s TO %s', privilege_type, kind, identity, ${target}), 0
+      FROM objects, aclexplode(acl) WHERE grantee IN ${among(logins)} AND id NOT IN (SELECT id FROM handed)`,
+    hasUsers && `SELECT format('GRANT %s ON %s %s TO %s', privilege_type, kind, identity, grantee::regrole), 4
+      FROM handed, pg_default_acl, aclexplode(defaclacl) WHERE defaclrole = ${target}::regrole AND ${IS_USERS_GROUP}
+      AND defaclobjtype::text = CASE type WHEN 'sequence' THEN 'S'
+        ELSE '{"TABLE":"r","ROUTINE":"f","SCHEMA":"n"}'::json ->> kind END`,
+  ].filter(Boolean).join(" UNION ALL ");
+  const hasDefaults = givers.some((role) => role.hasDefaultPrivileges);
+  return {
+    sentences: [
+      `The Secret's login cannot alter the objects of ${
+        named(givers)
+      }. The loop gives their schemas, tables, ` +
+      `types and routines to ${owner}, and keeps the grants on those. It briefly locks the tables.`,
+      logins.length > 0 && `${owner} also gets what ${named(logins)} may do with the other objects.`,
+      hasUsers && "The resource's users get their usual access.",
+      hasDefaults && `Whoever gets access to their new objects also gets it to those of ${owner}.`,
+    ],
+    queries: [
+      // In a fixed order, every attempt could collide with the same transactions.
+      `WITH objects AS (${OBJECTS}), handed AS (${handed}) SELECT sql FROM (${steps}) s (sql, n) ORDER BY n, random()`,
+      hasDefaults && `SELECT format('ALTER DEFAULT PRIVILEGES FOR ROLE %s %s GRANT %s ON %s TO %s', ${target},
+        'IN SCHEMA ' || nullif(defaclnamespace, 0)::regnamespace, privilege_type,
+        '{"r":"TABLES","S":"SEQUENCES","f":"ROUTINES","T":"TYPES","n":"SCHEMAS","L":"LARGE OBJECTS"}'::json ->> defaclobjtype::text,
+        coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+        FROM pg_default_acl, aclexplode(defaclacl) WHERE defaclrole IN ${
+        among(givers)
+      } AND grantee <> defaclrole`,
+    ],
+  };
+}
+
+function shareLaterObjects(survey: Survey, members: readonly Holder[], owner: string): Remedy {
+  const acting = members.filter(({ canActAsOwner }) => canActAsOwner);
+  return {
+    sentences: [
+      `Default privileges let ${owner} use the later objects of ${named(members)}.`,
+      acting.length > 0 &&
+      `SET role makes new sessions of ${
+          named(acting)
+        } in this database act as ${owner}, so that it owns their ` +
+        "new tables. Run later migrations in new sessions, and CREATE DATABASE from another database.",
+    ],
+    statements: acting.map(({ name }) =>
+      `ALTER ROLE ${name} IN DATABASE ${survey.database} SET role = ${owner}`
+    ),
+    queries: [grantLater(members, owner, RIGHTS.Owner)],
+  };
+}
+
+/** Returns the remedy that gives these roles the privileges of `owner`, even if they have `NOINHERIT`. */
+export function membership(
+  roles: readonly Pick<Holder, "name" | "inherits">[],
+  owner: string,
+  { major, operator }: Pick<Survey, "major" | "operator">,
+): Remedy {
+  // The operator is a member already, and must not inherit.
+  const members = roles.filter(({ name }) => name !== operator);
+  const [option, altered] = major >= 16
+    ? [" WITH INHERIT TRUE", []]
+    : ["", members.filter((role) => !role.inherits)];
+  return {
+    sentences: [
+      members.length > 0 &&
+      `GRANT gives ${
+        named(members)
+      } all rights of ${owner}, so first confirm that each is the application's role.`,
+      altered.length > 0 &&
+      `INHERIT lets ${named(altered)} use the rights of all their roles without SET ROLE.`,
+    ],
+    statements: [
+      ...altered.map(({ name }) => `ALTER ROLE ${name} INHERIT`),
+      ...members.map(({ name }) => `GRANT ${owner} TO ${name}${option}`),
+    ],
+  };
+}
+
+function shareTables(guests: readonly Holder[], owner: string): Remedy {
+  const { SCHEMAS, TABLES, SEQUENCES } = RIGHTS.ReadWrite;
+  return {
+    sentences: [
+      `These roles own tables, but may not be the application's: ${
+        named(guests)
+      }. They keep those and gain ` +
+      `nothing. The loop lets ${owner} read and write their present and future tables. ` +
+      `If the Secret's login must alter them too, grant ${owner} to that role afterward.`,
+    ],
+    queries: [
+      `SELECT unnest(ARRAY['GRANT USAGE ON SCHEMA ' || relnamespace::regnamespace,
+        CASE relkind WHEN 'S' THEN 'GRANT ${SEQUENCES} ON ' ELSE 'GRANT ${TABLES} ON ' END || oid::regclass])
+        || ${literal(` TO ${owner}`)}
+      FROM pg_class WHERE relowner IN ${
+        among(guests)
+      } AND relkind IN ('r', 'p', 'S') AND relpersistence <> 't'`,
+      grantLater(guests, owner, { SCHEMAS, TABLES, SEQUENCES }),
+    ],
+  };
+}
+
+function grantLater(
+  creators: readonly Holder[],
+  owner: string,
+  rights: Readonly<Record<string, unknown>>,
+): string {
+  const roles = literal(creators.map(({ name }) => name).join(", "));
+  const grants = Object.entries(rights).map(([kind, privileges]) => `'${privileges} ON ${kind}'`).join(", ");
+  const values = `${roles}, unnest(ARRAY[${grants}]), ${literal(owner)}`;
+  return `SELECT format('ALTER DEFAULT PRIVILEGES FOR ROLE %s GRANT %s TO %s', ${values})`;
+}
+
+/** Names the objects that do not go to `owner`. */
+export function keptObjects({ holders }: Survey, owner: string): Remedy {
+  const kept = holders.filter(({ name }) => name !== owner).flatMap((role) => role.kept);
+  return {
+    sentences: [
+      kept.length > 0 &&
+      `These objects keep their owners: ${named(kept)}. Review each SECURITY DEFINER routine, ` +
+        "because the Secret's login can change what it runs.",
+    ],
+  };
+}

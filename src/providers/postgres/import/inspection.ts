@@ -1,0 +1,33 @@
+/**
+ * Says what an administrator must still do for an imported database. The operator repairs nothing here, because the
+ * database's earlier applications may depend on its grants and owners.
+ *
+ * @module
+ */
+import type { LoginCredentials } from "../../provider.ts";
+import type { Call } from "../../sql/call.ts";
+import type { DatabaseId } from "../../sql/names.ts";
+import { asTenantError } from "../errors.ts";
+import type { Server } from "../server/server.ts";
+import type { Session } from "../session.ts";
+import { closing } from "./guests.ts";
+import { handover, keptObjects } from "./handover.ts";
+import { describeRemedies } from "./remedy.ts";
+import { surveyOf } from "./survey.ts";
+
+/** Connects as the database's main user, because the operator's own role must not run a tenant's code. */
+export function inspectImport(
+  { pool, address }: Server,
+  { name: database }: DatabaseId,
+  call: Call,
+  credentials: LoginCredentials,
+): Promise<string | undefined> {
+  const inspect = async (inner: Session) => {
+    const survey = await surveyOf(inner, address.user);
+    const remedies = [...await closing(inner, survey), ...handover(survey, survey.owner)];
+    if (remedies.length === 0) return undefined;
+    return describeRemedies([...remedies, keptObjects(survey, survey.owner)], survey.database);
+  };
+  return pool.runAs(call, { ...credentials, database }, undefined, inspect)
+    .catch((error: unknown) => Promise.reject(asTenantError(call, error)));
+}

@@ -1,0 +1,146 @@
+/**
+ * Advises an owner role for a database whose present one the operator cannot use. The same message has the rest of
+ * the import's SQL, so that an administrator is needed only once.
+ *
+ * @module
+ */
+import type { CatalogEntry } from "../catalog/entry.ts";
+import { versionOf } from "../catalog/versions.ts";
+import { sqlState } from "../errors.ts";
+import type { Session } from "../session.ts";
+import { identifier, literal, RECORDS, SIBLINGS } from "../statements.ts";
+import { closing } from "./guests.ts";
+import { handover, keptObjects, membership } from "./handover.ts";
+import { describeRemedies, type Remedy } from "./remedy.ts";
+import { type Survey, surveyOf } from "./survey.ts";
+
+/** A role as the owner of a database. `dedicated` is a free name for a new one. The names are quoted for SQL. */
+export interface Owner extends Readonly<Record<"name" | "database" | "operator" | "dedicated", string>> {
+  readonly owns: boolean;
+  /** Whether it has privileges outside the database, apart from `createdb`. */
+  readonly shared: boolean;
+  /** Whether one of those privileges is that it owns another database. */
+  readonly ownsAnother: boolean;
+  readonly createdb: boolean;
+  readonly isSuperuser: boolean;
+  readonly inherits: boolean;
+  /** Whether the operator can grant the role. */
+  readonly granted: boolean;
+  /** Whether connecting to the database runs an event trigger. */
+  readonly hasLoginTrigger: boolean;
+}
+
+/** Selects the {@linkcode Owner} $2 of database $1. OIDs below 16384 belong to built-in roles. */
+const OWNER = `SELECT quote_ident(o.rolname) AS name, quote_ident(d.datname) AS database,
+  quote_ident(session_user) AS operator, o.oid = d.datdba AS owns,
+  quote_ident(CASE WHEN octet_length(usual) < 64 AND usual NOT IN (SELECT rolname FROM pg_roles) THEN usual
+    ELSE format('edb_%s_%s_owner', d.oid, d.datdba) END) AS dedicated,
+  o.oid < 16384 OR o.rolsuper OR o.rolcreaterole OR o.rolreplication OR o.rolbypassrls
+    OR EXISTS (SELECT 1 FROM pg_auth_members WHERE member = o.oid)
+    OR EXISTS (SELECT 1 FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = o.oid
+      AND dbid <> ALL(own) AND (dbid <> 0 OR (classid = 'pg_database'::regclass AND objid <> ALL(own)))) AS shared,
+  EXISTS (SELECT 1 FROM pg_database WHERE datdba = o.oid AND oid <> ALL(own)) AS "ownsAnother",
+  o.rolcreatedb AS createdb, o.rolsuper AS "isSuperuser", o.rolinherit AS inherits,
+  pg_has_role(o.oid, 'MEMBER WITH ADMIN OPTION') AS granted, to_jsonb(d) @> '{"dathasloginevt": true}' AS "hasLoginTrigger"
+FROM pg_database d, pg_roles o, format('edb_%s_owner', d.datname) usual, LATERAL (SELECT array_agg(oid) AS own
+  FROM pg_database WHERE oid = d.oid OR datdba = o.oid AND datname ~ '${SIBLINGS}') family
+WHERE d.datname = $1 AND o.oid = to_regrole($2)`;
+
+/** Returns `undefined` if the database or the `role`, which is quoted for SQL, does not exist. */
+export async function readOwner(
+  session: Session,
+  found: CatalogEntry,
+  role = identifier(found.owner),
+): Promise<Owner | undefined> {
+  return (await session.query<Owner>(OWNER, [found.name, role]))[0];
+}
+
+/** The SQLSTATEs with which a database keeps the operator out: `pg_hba.conf`, no grant, full, and closed. */
+const KEPT_OUT = ["28000", "42501", "53300", "55000"];
+
+/** Returns what keeps the operator from managing the database, and the SQL that fixes it. */
+export async function ownerAdvice(session: Session, found: CatalogEntry, owner: Owner): Promise<string> {
+  // The operator connects as itself, so it stays out if a tenant has had the database, or if a login runs code.
+  if (found.record !== undefined || owner.hasLoginTrigger) return adviceFromOutside(found, owner);
+  const inside = await session.alongside(async (inner) => {
+    const survey = await surveyOf(inner, found.row.operator);
+    return { survey, closed: await closing(inner, survey) };
+  }, found.name).catch((error: unknown) => {
+    if (!KEPT_OUT.includes(sqlState(error) ?? "")) throw error;
+  });
+  if (!inside) return adviceFromOutside(found, owner);
+
+  const { survey, closed } = inside;
+  const next = isConfined(owner) ? owner : await applicationsRole(session, found, owner, survey);
+  const name = next?.name ?? owner.dedicated;
+  const [before, after] = changeOwner(owner, next);
+  const remedies = [before, ...handover(survey, name), after, ...closed, keptObjects(survey, name)];
+  return describeRemedies(remedies, owner.database);
+}
+
+function isConfined({ shared, createdb }: Owner): boolean {
+  return !shared && !createdb;
+}
+
+/** Returns the application's only role, if it can own a superuser's database. Its sessions then stay as they are. */
+async function applicationsRole(session: Session, found: CatalogEntry, owner: Owner, { holders }: Survey) {
+  const [only, ...others] = holders.filter((role) => role.isApplication && !role.isSuperuser);
+  if (!owner.isSuperuser || only === undefined || others.length > 0) return undefined;
+  const role = await readOwner(session, found, only.name);
+  return role && isConfined(role) ? role : undefined;
+}
+
+/** Fixes only the owner role. The check that follows the import advises the rest. */
+function adviceFromOutside({ name, record, row }: CatalogEntry, owner: Owner): string {
+  // After the import, the Secret's login has CREATEDB too, and a new owner would not take that back.
+  if (owner.owns && !owner.shared && (record !== undefined || !owner.createdb)) {
+    const demotion: Remedy = {
+      sentences: [owner.createdb && "NOCREATEDB takes its right to create databases."],
+      statements: [owner.createdb && `ALTER ROLE ${owner.name} NOCREATEDB`],
+    };
+    return describeRemedies([...changeOwner(owner, owner), demotion]);
+  }
+  const [before, after] = changeOwner(owner, undefined);
+  const server = { major: versionOf(row.version).major, operator: owner.operator };
+  const remedies = [before, membership(owner.isSuperuser ? [] : [owner], owner.dedicated, server), after];
+  if (record === undefined) return describeRemedies(remedies);
+  const forgetting: Remedy = {
+    sentences: ["DELETE removes the operator's record of the former owner."],
+    statements: [`DELETE FROM ${RECORDS} WHERE database = ${literal(name)}`],
+  };
+  return describeRemedies([...remedies, forgetting], row.store!);
+}
+
+/**
+ * Returns the remedies that give the database to `next`, or to a new role. The former owner must join that role
+ * between the two.
+ */
+function changeOwner(owner: Owner, next: Owner | undefined): [Remedy, Remedy] {
+  const { database, operator, dedicated } = owner;
+  const because = owner.ownsAnother ? "owns another database, so it " : "";
+  const cause = isConfined(owner)
+    ? `The operator may not manage database ${database}.`
+    : `The owner role ${owner.name} ${because}has privileges outside database ${database}, which applications would get.`;
+  const name = next?.name ?? dedicated;
+  const before: Remedy = next === undefined
+    ? {
+      sentences: [cause, `CREATE ROLE makes ${name}, which cannot log in, and which the operator manages.`],
+      statements: [`CREATE ROLE ${name} ADMIN ${operator}`],
+      mustSucceed: true, // Someone else may have taken the name meanwhile.
+    }
+    : {
+      sentences: [
+        cause,
+        !next.granted && `ADMIN OPTION lets the operator give the Secret's login the role ${name}.`,
+      ],
+      statements: [!next.granted && `GRANT ${name} TO ${operator} WITH ADMIN OPTION`],
+    };
+  if (next === owner) return [before, { sentences: [] }];
+  return [before, {
+    sentences: [
+      `ALTER DATABASE gives the database to ${name}.`,
+      next && "First confirm that it is the application's role.",
+    ],
+    statements: [`ALTER DATABASE ${database} OWNER TO ${name}`],
+  }];
+}

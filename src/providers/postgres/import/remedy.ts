@@ -1,0 +1,64 @@
+/**
+ * Joins the parts of an import's advice into one message, whose SQL is safe to run beside the application.
+ *
+ * @module
+ */
+import { askToRun } from "../../sql/servers.ts";
+import { literal } from "../statements.ts";
+
+/** Entries that are not strings are left out. */
+type Parts = readonly (string | false | undefined)[];
+
+/** One part of the advice. */
+export interface Remedy {
+  /** The cause, and what the SQL gives or takes. */
+  readonly sentences: Parts;
+  /** Statements that work in any database. */
+  readonly statements?: Parts;
+  /** Whether the later statements would be unsafe if one of these failed. A terminal goes on after an error. */
+  readonly mustSucceed?: boolean;
+  /** Queries that select statements for the imported database, so that the SQL does not grow with its tables. */
+  readonly queries?: Parts;
+}
+
+/** How many roles or objects a sentence names. */
+export const MAX_NAMES = 40;
+
+/** Joins names for a sentence. A guest can choose an object's name, which must not pass for advice. */
+export function named(items: readonly { readonly name: string }[]): string {
+  const names = items.slice(0, MAX_NAMES).map(({ name }) => name.replace(/[^\p{L}\d_ ."@-]/gu, "?"));
+  return names.join(", ") + (items.length > MAX_NAMES ? " and more" : "");
+}
+
+/** Returns the message. `database`, which is quoted for SQL, is where the SQL must run, if that matters. */
+export function describeRemedies(remedies: readonly Remedy[], database?: string): string {
+  const all = (field: "sentences" | "statements" | "queries") =>
+    remedies.flatMap((remedy) => remedy[field] ?? []).filter((part) => typeof part === "string");
+  const statements = all("statements");
+  const queries = all("queries");
+  if (queries.length > 0) statements.push(executing(queries, database!));
+  const isAtomic = queries.length > 0 || remedies.some(({ mustSucceed }) => mustSucceed);
+  const sql = isAtomic ? block(statements.join("; ")) : statements.join("; ");
+  return [...all("sentences"), askToRun(sql, database && `in database ${database}`)].join(" ");
+}
+
+/**
+ * Returns PL/pgSQL that runs what the queries select. Changing a table's owner locks the table. The code releases its
+ * locks and tries again long before the server would end one of the application's transactions as a deadlock.
+ */
+function executing(queries: readonly string[], database: string): string {
+  const loops = queries.map((query) => `FOR step IN ${query} LOOP EXECUTE step; END LOOP;`).join(" ");
+  return `SET LOCAL search_path = pg_catalog, pg_temp; SET LOCAL lock_timeout = 100;
+    IF quote_ident(current_database()) <> ${literal(database)} THEN
+      RAISE WARNING 'This is another database, so no object was changed'; RETURN;
+    END IF;
+    FOR attempt IN 1..100 LOOP DECLARE step pg_catalog.text; BEGIN ${loops} EXIT;
+    EXCEPTION WHEN lock_not_available THEN IF attempt = 100 THEN RAISE; END IF; PERFORM pg_sleep(0.2);
+    END; END LOOP`.replace(/\n */g, " ");
+}
+
+function block(code: string): string {
+  let quote = "$$";
+  while (code.includes(quote)) quote = `$q${quote.slice(1)}`;
+  return `DO ${quote}BEGIN ${code}; END ${quote}`;
+}
