@@ -8,7 +8,10 @@
 import { literal } from "../statements.ts";
 import { RIGHTS } from "../users/privileges.ts";
 import { named, type Remedy } from "./remedy.ts";
-import { type Holder, IS_USERS_GROUP, OBJECTS, type Survey } from "./survey.ts";
+import { type Holder, OBJECTS, type Survey } from "./survey.ts";
+
+/** SQL that is true if `grantee` is the role of a resource's `ReadWrite` or `ReadOnly` users. */
+const IS_USERS_GROUP = "pg_get_userbyid(grantee) ~ '^db_r[ow]_.*_[a-z2-7]{20}$'";
 
 const among = (roles: readonly Holder[]) =>
   `(${roles.map(({ name }) => `${literal(name)}::regrole`).join(", ")})`;
@@ -23,7 +26,7 @@ export function handover(survey: Survey, owner: string): Remedy[] {
   const members = givers.filter(({ isSuperuser }) => !isSuperuser);
   const guests = others.filter((role) => !role.isApplication && (isNew ? role.hasTables : role.hidesTables));
   return [
-    ...(givers.length > 0 ? [changeOwners(survey, givers, owner)] : []),
+    ...(givers.length > 0 ? [changeOwners(givers, owner)] : []),
     ...(members.length > 0
       ? [membership(members, owner, survey), shareLaterObjects(survey, members, owner)]
       : []),
@@ -31,7 +34,7 @@ export function handover(survey: Survey, owner: string): Remedy[] {
   ];
 }
 
-function changeOwners({ hasUsers }: Survey, givers: readonly Holder[], owner: string): Remedy {
+function changeOwners(givers: readonly Holder[], owner: string): Remedy {
   const target = literal(owner);
   const keptIds = givers.flatMap((role) => role.keptIds);
   const exceptions = keptIds.length > 0 ? ` AND id NOT IN (${keptIds.join(", ")})` : "";
@@ -45,7 +48,8 @@ function changeOwners({ hasUsers }: Survey, givers: readonly Holder[], owner: st
     logins.length > 0 &&
     `SELECT format('GRANT %s ON %s %s TO %s', privilege_type, kind, identity, ${target}), 0
       FROM objects, aclexplode(acl) WHERE grantee IN ${among(logins)} AND id NOT IN (SELECT id FROM handed)`,
-    hasUsers && `SELECT format('GRANT %s ON %s %s TO %s', privilege_type, kind, identity, grantee::regrole), 4
+    // The roles of `spec.users` get what they would have on a new object.
+    `SELECT format('GRANT %s ON %s %s TO %s', privilege_type, kind, identity, grantee::regrole), 4
       FROM handed, pg_default_acl, aclexplode(defaclacl) WHERE defaclrole = ${target}::regrole AND ${IS_USERS_GROUP}
       AND defaclobjtype::text = CASE type WHEN 'sequence' THEN 'S'
         ELSE '{"TABLE":"r","ROUTINE":"f","SCHEMA":"n"}'::json ->> kind END`,
@@ -56,9 +60,8 @@ function changeOwners({ hasUsers }: Survey, givers: readonly Holder[], owner: st
       `The Secret's login cannot alter the objects of ${
         named(givers)
       }. The loop gives their schemas, tables, ` +
-      `types and routines to ${owner}, and keeps the grants on those. It briefly locks the tables.`,
+      `types and routines to ${owner}, keeps the grants on those, and adds the resource's users. It briefly locks the tables.`,
       logins.length > 0 && `${owner} also gets what ${named(logins)} may do with the other objects.`,
-      hasUsers && "The resource's users get their usual access.",
       hasDefaults && `Whoever gets access to their new objects also gets it to those of ${owner}.`,
     ],
     queries: [

@@ -37,8 +37,6 @@ export interface Survey extends Readonly<Record<"database" | "operator" | "owner
   readonly major: number;
   /** Whether every role can connect. */
   readonly isOpen: boolean;
-  /** Whether the resource has, or had, a `ReadWrite` or `ReadOnly` user. */
-  readonly hasUsers: boolean;
   readonly holders: readonly Holder[];
 }
 
@@ -60,9 +58,6 @@ export const HAS_OTHER_DATABASE = `EXISTS (SELECT FROM unnest(array(
     UNION SELECT grantee FROM pg_database other, aclexplode(coalesce(other.datacl, acldefault('d', other.datdba)))
       WHERE other.datname <> current_database() AND privilege_type = 'CREATE' AND grantee <> 0)) elsewhere
   WHERE pg_has_role(r.oid, elsewhere, 'MEMBER'))`;
-
-/** SQL that is true if `grantee` is the role of a resource's `ReadWrite` or `ReadOnly` users. */
-export const IS_USERS_GROUP = "pg_get_userbyid(grantee) ~ '^db_r[ow]_.*_[a-z2-7]{20}$'";
 
 const ADMINISTRATORS = "(SELECT oid FROM pg_roles WHERE rolsuper OR rolcreaterole)";
 
@@ -139,7 +134,6 @@ tables AS (SELECT * FROM objects WHERE type = 'table'), restricted AS (${RESTRIC
 judged AS (SELECT o.*, ${STAYS} AS stays FROM objects o)
 SELECT quote_ident(datname) AS database, quote_ident($1) AS operator, datdba::regrole::text AS owner,
   current_setting('server_version_num')::int / 10000 AS major, has_database_privilege('public', oid, 'CONNECT') AS "isOpen",
-  EXISTS (SELECT FROM pg_default_acl, aclexplode(defaclacl) WHERE defaclrole = datdba AND ${IS_USERS_GROUP}) AS "hasUsers",
   array(SELECT to_json(holder) FROM (${HOLDERS}) holder) AS holders FROM db`;
 
 /** Reads the session's database. `operator` is the name of the operator's role. */
