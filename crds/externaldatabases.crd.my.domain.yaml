@@ -739,6 +739,30 @@ spec:
                         type: string
                         maxLength: 253
                       x-kubernetes-list-type: atomic
+                    fixes:
+                      description: In the phase Refused, the SQL that an imported database needs before it can move.
+                      maxItems: 32
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          server:
+                            type: string
+                            maxLength: 4096
+                            description: Address of the server to run the SQL on.
+                          effect:
+                            type: string
+                            maxLength: 4096
+                            description: What the SQL does.
+                          sql:
+                            type: string
+                            maxLength: 4096
+                            description: The statements.
+                        required:
+                          - server
+                          - effect
+                          - sql
+                      x-kubernetes-list-type: atomic
                     copiedBytes:
                       description: In the phase Filling, the size of the target so far.
                       type: integer
@@ -1194,7 +1218,7 @@ spec:
                       type: string
                       maxLength: 253
                     firstProviderId:
-                      description: ID that an imported database had before its first recovery.
+                      description: ID that an imported database had before its first move or recovery.
                       type: string
                       maxLength: 253
                     repointingTo:

@@ -137,7 +137,7 @@ export const TAG = {
   lostBy: "db.my.domain/lost-by",
   /** Lists checksums of the UIDs of the earlier namespaces from which the tenant has undeleted the database. */
   undeletedFrom: "db.my.domain/undeleted-from",
-  /** The ID that an imported database had before its first recovery. Its name alone does not identify it. */
+  /** The ID that an imported database had before its first move or recovery. Its name alone does not identify it. */
   firstId: "db.my.domain/first-id",
   /** Marks a previous cluster's locked database whose recovery window this cluster has started again. */
   extendedBy: "db.my.domain/extended-by",

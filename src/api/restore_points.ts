@@ -74,7 +74,8 @@ export function isCopyOf(copy: ExternalDatabase, { metadata, status }: ExternalD
   if (namespace !== metadata.namespace || (source.namespace ?? namespace) !== namespace) return false;
   const sourceId = copy.status?.internal?.copySource?.providerId;
   return source.name === metadata.name ||
-    [status?.providerId, status?.lostProviderId].some((id) => isSameDatabase(id, sourceId));
+    [status?.providerId, status?.lostProviderId, status?.internal?.firstProviderId]
+      .some((id) => isSameDatabase(id, sourceId));
 }
 
 /** Returns the time that a copy's data is from or, until that is known, when the copy was requested. */

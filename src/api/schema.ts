@@ -249,7 +249,7 @@ const internalStatusSchema = z.object({
     "Set if spec.providerId names a database that an RDS blue/green switchover replaced. While spec.providerId has this value, the operator ignores it and manages the replacement.",
   ),
   firstProviderId: z.string().max(253).optional().describe(
-    "ID that an imported database had before its first recovery.",
+    "ID that an imported database had before its first move or recovery.",
   ),
   repointingTo: z.string().max(253).optional().describe(
     "ID of the database that the resource is switching to after a change to spec.providerId.",

@@ -117,6 +117,15 @@ export interface RefusedTransfer extends Answer {
   readonly phase: "Refused";
   readonly kind?: TransferKind | undefined;
   readonly message: string;
+  readonly fixes?: readonly SqlFix[] | undefined;
+}
+
+/** SQL that an administrator must run before an import can move. */
+export interface SqlFix {
+  /** The address of the server to run it on. */
+  readonly server: string;
+  readonly effect: string;
+  readonly sql: string;
 }
 
 /** What a transfer has in every phase after its acceptance. */

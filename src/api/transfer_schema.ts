@@ -15,7 +15,7 @@ import {
 } from "./transfer.ts";
 
 /** The limits of `status.transfer`. A text can hold SQL statements. */
-export const TRANSFER_LIMITS = { text: 4_096, notices: 16, history: 5 } as const;
+export const TRANSFER_LIMITS = { text: 4_096, notices: 16, fixes: 32, history: 5 } as const;
 
 const time = z.string().meta({ format: "date-time" });
 const text = z.string().max(TRANSFER_LIMITS.text);
@@ -70,6 +70,13 @@ export const transferSchema = z.object({
   ),
   changedTypes: z.array(z.string().max(253)).max(3).optional().describe(
     "In the phase Checked, the first few types that can have other OIDs after the restore. Some drivers then need a restart.",
+  ),
+  fixes: z.array(z.object({
+    server: text.describe("Address of the server to run the SQL on."),
+    effect: text.describe("What the SQL does."),
+    sql: text.describe("The statements."),
+  })).max(TRANSFER_LIMITS.fixes).optional().describe(
+    "In the phase Refused, the SQL that an imported database needs before it can move.",
   ),
   copiedBytes: z.int().min(0).optional().describe("In the phase Filling, the size of the target so far."),
   next,

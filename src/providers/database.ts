@@ -4,6 +4,7 @@
  * @module
  */
 import type { ConnectionBudget } from "../api/connections.ts";
+import { TAG } from "../api/constants.ts";
 import { firstIdOf, isSameDatabase } from "../api/provider_id.ts";
 import type { DatabaseAccess } from "./access.ts";
 import type { CompletedMove, TransferOutcome } from "./capabilities/transfers.ts";
@@ -216,11 +217,14 @@ export function lastRecovery(database: Database | undefined): CompletedMove | un
   return database?.transfers?.completedMoves?.findLast(({ isRecovery }) => isRecovery);
 }
 
-/** Returns whether a recovery has put the database in the place of the one with this ID. */
-export function isRecoveryOf(database: Database | undefined, id: string | undefined): boolean {
-  const completedMove = lastRecovery(database);
-  if (database === undefined || completedMove === undefined || id === database.id) return false;
-  return completedMove.from === id || isSameDatabase(firstIdOf(database), id);
+/** Returns whether a recovery, or the move of an import, has put the database in the place of the one with this ID. */
+export function hasFormerId(database: Database | undefined, id: string | undefined): boolean {
+  if (database === undefined || id === database.id) return false;
+  if (TAG.firstId in database.tags) {
+    const moves = database.transfers?.completedMoves ?? [];
+    return id === firstIdOf(database) || moves.some(({ from }) => from === id);
+  }
+  return lastRecovery(database) !== undefined && isSameDatabase(database.id, id);
 }
 
 /** The values, besides the engine, version and size, that are compared with the spec and the class. */

@@ -10,6 +10,7 @@
 import type { ShareRequest } from "../api/connections.ts";
 import type { ProviderField } from "../api/provider_fields.ts";
 import type { Settings } from "../api/settings.ts";
+import type { SqlFix } from "../api/transfer.ts";
 import type { Usernames } from "../api/users.ts";
 import type { LimitRequest, Logins } from "./capabilities/logins.ts";
 import type { Undelete } from "./capabilities/undelete.ts";
@@ -268,6 +269,8 @@ export class ProviderError extends Error {
       readonly retryByField?: boolean | undefined;
       /** Where the message is cut. Raise it only for statements that must arrive whole. @default 512 */
       readonly maxLength?: number | undefined;
+      /** The statements in the message, for a command that collects those of many databases. */
+      readonly fixes?: readonly SqlFix[] | undefined;
       readonly cause?: unknown;
     } = {},
   ) {
@@ -280,7 +283,9 @@ export class ProviderError extends Error {
     this.retryByField = options.retryByField ?? errorClass === "rejected";
     this.servers = options.servers;
     this.lacksRecord = options.lacksRecord ?? false;
+    this.fixes = options.fixes;
   }
+  readonly fixes: readonly SqlFix[] | undefined;
   readonly lacksRecord: boolean;
   readonly servers: readonly ServerStatus[] | undefined;
   readonly retryByField: boolean;

@@ -73,12 +73,12 @@ export function completedMoveAfter(
   scope: ClassScope,
 ): CompletedMove | undefined {
   const generation = generationOf(old);
-  // Another cluster can have rehearsed a recovery, and another tenant's import can have the ID of a dropped one.
-  const isSuccessor = scope.includes(next) &&
-    (next.handmade === undefined || old.tags[TAG.namespace] === next.tags[TAG.namespace]);
+  // Another tenant's import can have the ID of a dropped one.
+  if (next.handmade && old.tags[TAG.namespace] !== next.tags[TAG.namespace]) return undefined;
+  // Another cluster can have rehearsed a recovery.
   return next.transfers?.completedMoves?.find((each) =>
     each.isRecovery
-      ? isSuccessor && each.generation > generation
+      ? scope.includes(next) && each.generation > generation
       : each.from === old.id && each.generation >= generation
   );
 }

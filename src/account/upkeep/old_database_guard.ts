@@ -7,15 +7,10 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import { recordsDatabase } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { changesServer } from "../../api/transfer.ts";
-import {
-  type CompletedMove,
-  type Database,
-  isLeftBehind,
-  isSameDatabase,
-  serverOf,
-} from "../../providers/provider.ts";
+import { type CompletedMove, type Database, isLeftBehind, serverOf } from "../../providers/provider.ts";
 import { isOriginal } from "../../resource/model/ownership.ts";
 import { replacedWindowSeconds } from "../../resource/model/replaced.ts";
 import { isObserveOnly, specOf } from "../../resource/model/spec.ts";
@@ -90,8 +85,8 @@ export class OldDatabaseGuard implements PollConsumer {
     if (resource !== undefined && changesServer(openTransfer(resource)?.kind)) return undefined;
     if (completedMove && next) return { old, successor: { id: next.id, completedMove }, resource };
     if (old.transfers?.move?.stage === "switched") return undefined;
-    const recorded = resource?.status?.providerId;
-    const hasMoved = recorded !== old.id && isSameDatabase(recorded, old.id) && isOriginal(old) === true;
+    const hasMoved = resource !== undefined && resource.status?.providerId !== old.id &&
+      recordsDatabase(resource, old) && isOriginal(old) === true;
     return hasMoved || isLeftBehind(old) ? { old, resource } : undefined;
   }
 

@@ -5,15 +5,16 @@
  */
 import type { ClassRecovery } from "../../api/class_schema.ts";
 import { TAG } from "../../api/constants.ts";
+import { recordsDatabase } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { type Database, isLeftBehind, isSameDatabase } from "../../providers/provider.ts";
+import { type Database, isLeftBehind } from "../../providers/provider.ts";
 import { expectsDataOf } from "../../resource/model/choice.ts";
 import { isSuperseded } from "../../resource/model/database.ts";
 import { keptUntil, type Successor } from "../../resource/model/kept_until.ts";
 import { publishedFacts } from "../../resource/model/replaced.ts";
 import { hasFinalizer, isTerminating } from "../../resource/model/resource.ts";
 import { isNamed } from "../../resource/model/skips.ts";
-import { specOf } from "../../resource/model/spec.ts";
+import { requestedId, specOf } from "../../resource/model/spec.ts";
 import type { Tenant } from "../../resource/model/tenancy.ts";
 import { openTransfer } from "../../resource/model/transfer.ts";
 import type { Inventory } from "../databases/inventory.ts";
@@ -43,7 +44,7 @@ export function dependsOn(object: ExternalDatabase, purge: DuePurge): boolean {
   if (metadata.namespace !== tags[TAG.namespace]) return false;
   const spec = specOf(object);
   // Even a move's old database stays for such a resource, because only its record leads to the new one.
-  if (spec.providerId === id) return true;
+  if (requestedId(object) === id) return true;
   if (isLeftBehind(purge.database)) return needsOldDatabase(object, purge);
   const wantsName = status.providerId === undefined && databaseName !== undefined &&
     spec.databaseName === databaseName && !isNamed(object, purge.database);
@@ -67,7 +68,7 @@ function needsOldDatabase(object: ExternalDatabase, purge: DuePurge): boolean {
  */
 function isResourceOf(object: ExternalDatabase, purge: DuePurge): boolean {
   const { database: { id }, successor, inventory } = purge;
-  if (isSameDatabase(object.status?.providerId, id)) return true;
+  if (recordsDatabase(object, purge.database)) return true;
   if (successor !== "gone") return false;
   const holder = resourceAsHolder(object);
   const isRestorePoint = holder !== undefined && leftBehindOf(inventory, holder).some((old) => old.id === id);

@@ -194,7 +194,7 @@ export class Purger {
       return void await this.#drop(database, unconditional(signal));
     }
     if (await this.#extendWindow(database, purge, signal)) return undefined;
-    if (keep === "imported") return void await this.#reportDrop(database, purge, signal);
+    if (keep === "imported") return await this.#reportDrop(database, purge, signal);
     if (await this.#postponeIfOverdue(database, -lock.remainingSeconds * 1_000, purge, signal)) {
       return undefined;
     }
@@ -302,17 +302,21 @@ export class Purger {
   }
 
   /** Tells the administrator how to drop a database that the operator did not create. A tag prevents a repeat. */
-  async #reportDrop(database: Database, purge: Purge, signal: AbortSignal): Promise<void> {
+  async #reportDrop(database: Database, purge: Purge, signal: AbortSignal): Promise<string | undefined> {
     const { client, log, resources } = this.#o;
     const { id, tags, dropStatement } = database;
-    if (awaitsAdministrator(database)) return;
+    if (awaitsAdministrator(database)) return undefined;
+    const successor = await this.#readSuccessor(database, signal);
+    const { keep } = keptUntil({ database, successor });
+    if (keep !== "imported") return keep && OBSTACLES[keep];
     const reported = { [TAG.dropReported]: tags[TAG.uid] ?? "" };
-    await client.postponePurge(id, 0, this.#ifUnused(database, purge, signal), reported);
+    await client.postponePurge(id, 0, this.#ifUnused(database, purge, signal, successor), reported);
     const note =
       `The recovery window of database ${quote(id)} has ended. It stays locked, because the operator ` +
       `did not create it. If nothing uses it any more, run this on its server: ${dropStatement}`;
     log.log("warn", note, { code: "PurgeBlocked", providerId: id });
     resources.warn("PurgeBlocked", note);
+    return undefined;
   }
 
   /** Returns the options of a request that is sent only if no resource depends on the database. */

@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import { firstIdOf } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import {
   type Database,
@@ -238,7 +239,8 @@ export function ownerTags(
     ...returns ? [] : [TAG.policies, TAG.skipped],
   ];
   const ctx = stores.context();
-  const skipped = skippedTagOf(ctx, { id, tag: returns ? before[TAG.skipped] : undefined });
+  const tag = returns ? before[TAG.skipped] : undefined;
+  const skipped = skippedTagOf(ctx, { id, firstId: firstIdOf(database), tag });
   return {
     ...Object.fromEntries(obsolete.filter((key) => key in before).map((key) => [key, null])),
     ...tagsOf(object, env.clusterId(), namespaceUid),

@@ -5,9 +5,10 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import { recordsDatabase } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
-import { type Database, isLeftBehind, isSameDatabase } from "../../providers/provider.ts";
+import { type Database, isLeftBehind } from "../../providers/provider.ts";
 import { freshStartAdvice, otherTenant } from "../../resource/conditions/predecessors.ts";
 import type { Context } from "../../resource/context.ts";
 import { isGranted, matchesSelector } from "../../resource/model/access.ts";
@@ -163,7 +164,7 @@ function mayOwn(resource: ExternalDatabase, database: Database): boolean {
   const { providerId, internal } = resource.status ?? {};
   if (providerId === undefined) return !isRetained(database);
   // If the old server is restored from a snapshot from before a move, its database is no longer locked.
-  const isReopened = isSameDatabase(providerId, database.id) && isOriginal(database) === true &&
+  const isReopened = recordsDatabase(resource, database) && isOriginal(database) === true &&
     !isReleased(database) && !isLeftBehind(database);
   return providerId === database.id || isReopened || internal?.repointingTo === database.id ||
     isSuccessor(resource, database);

@@ -7,6 +7,7 @@ import type { ProviderClient } from "../../account/calls/client.ts";
 import { TAG } from "../../api/constants.ts";
 import { pointsByPlace } from "../../api/listed_points.ts";
 import { backupIdOf } from "../../api/point_names.ts";
+import { recordedFirstId } from "../../api/provider_id.ts";
 import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema.ts";
 import type { TransferSource } from "../../api/transfer.ts";
 import type { Backup } from "../../backups/manifest.ts";
@@ -60,7 +61,7 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const isAuthorized = () => mayCopy(object, namespace.labels, key, account?.spec());
   requirePermitted(object, key, source, isAuthorized);
   const record = { ...recordOf(source), ...(point && keptDataOf(run, source, point)) };
-  requireSameSource(object, record);
+  requireSameSource(object, record, recordedFirstId(source));
   return { ...await readSourceDatabase(run, record), isAuthorized, record };
 }
 
@@ -150,10 +151,15 @@ function requirePermitted(
 }
 
 /** Throws if an earlier attempt copied from another database. */
-function requireSameSource(object: ExternalDatabase, { name, uid, providerId }: CopySource["record"]): void {
+function requireSameSource(
+  object: ExternalDatabase,
+  { name, uid, providerId }: CopySource["record"],
+  firstId?: string,
+): void {
   const earlier = object.status?.internal?.copySource;
   const isRecorded = earlier?.name === name || (earlier && object.status?.providerId !== undefined);
-  if (isRecorded && (earlier.uid !== uid || !isSameDatabase(earlier.providerId, providerId))) {
+  const isSame = [providerId, firstId].some((id) => isSameDatabase(earlier?.providerId, id));
+  if (isRecorded && (earlier.uid !== uid || !isSame)) {
     throw notAllowed(
       `The copy began with database ${quote(earlier.providerId)} of ${earlier.name}, which is no longer ` +
         "the source. To copy the current source, delete this resource and apply it again.",

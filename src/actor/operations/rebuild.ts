@@ -31,6 +31,7 @@ export function rebuildRecord(run: OperationRun): Promise<void> {
     const tags = {
       ...createRequestOf(object, env.clusterId(), namespace.uid, true).tags,
       [TAG.original]: originalTag(database),
+      [TAG.firstId]: object.status?.internal?.firstProviderId ?? null,
       [TAG.adopted]: isAdopted(object) ? object.metadata.uid : null,
     };
     await mutation.tag("adopt", database, tags, undefined, { sameTenant: true });

@@ -4,7 +4,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { isLiveSide, isRecoveryOf } from "../../providers/database.ts";
+import { hasFormerId, isLiveSide } from "../../providers/database.ts";
 import type { Observation } from "../../resource/model/database.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import { type OperationRun } from "../env.ts";
@@ -33,7 +33,7 @@ export async function readTarget(
     isListed(run, object.spec.providerId ?? target);
   const id =
     view.predecessors?.find(({ database }) =>
-      database && isLiveSide(database) && isRecoveryOf(database, target)
+      database && isLiveSide(database) && hasFormerId(database, target)
     )?.id ?? target;
   const observation = mayKnow ? await readById(run, id) : await readQuietly(run, id);
   if (observation === undefined) throw accessRefused(run, target);

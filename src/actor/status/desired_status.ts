@@ -14,7 +14,7 @@ import type {
   InternalStatus,
 } from "../../api/schema.ts";
 import { MAX_USERS } from "../../api/users.ts";
-import { isRecoveryOf } from "../../providers/database.ts";
+import { hasFormerId } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { needsUserAction } from "../../resource/conditions/attention.ts";
 import { backedUp } from "../../resource/conditions/backups.ts";
@@ -179,12 +179,12 @@ function followDatabase(status: Draft, { object, log }: Context, database: Datab
   else drop(internal, "updateAttempts");
 }
 
-/** Returns the notes that tie a database to its IDs from before a recovery, one of which `spec.providerId` can still be. */
+/** Returns the notes that tie a database to its IDs from before a move or a recovery, one of which `spec.providerId` can still be. */
 export function earlierIds(object: ExternalDatabase, database: Database): InternalStatus {
   const name = specOf(object).providerId;
   const requested = requestedId(object);
   const isOwnName = object.status?.providerId === undefined && requested === database.databaseName;
-  const isOutdated = name !== undefined && (isOwnName || isRecoveryOf(database, requested));
+  const isOutdated = name !== undefined && (isOwnName || hasFormerId(database, requested));
   const firstProviderId = database.tags[TAG.firstId];
   return {
     ...(firstProviderId !== object.status?.internal?.firstProviderId && { firstProviderId }),

@@ -8,13 +8,14 @@
 import type { ClassServer, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { MAX_HELD } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
-import { isOpen } from "../../api/transfer.ts";
+import { isOpen, type SqlFix } from "../../api/transfer.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { messageOf } from "../../util/text.ts";
 import { namedServer } from "../admin/named_server.ts";
 import type { Invocation } from "../invocation.ts";
 import { runBatch } from "../transfer/batch.ts";
 import { KubectlFailed } from "../cluster/kubectl.ts";
+import { TransferFailed } from "../transfer/transfer.ts";
 import { finishMove, type StartedMove, startMove } from "./move.ts";
 import { poll, watchedClass } from "../waiting/poll.ts";
 import { withoutResource } from "../transfer/remaining.ts";
@@ -37,6 +38,7 @@ export async function drain(invocation: Invocation): Promise<number> {
   const resources = (await kubectl.listAll()).filter(isOnServer);
 
   const reasons = new Map<string, string>();
+  const fixes: SqlFix[] = [];
   let hasFailed = false;
   invocation.ifStopped(STOPPED);
   resources.sort((a, b) => turnOf(a) - turnOf(b));
@@ -45,6 +47,7 @@ export async function drain(invocation: Invocation): Promise<number> {
     if (outcome === undefined) return;
     print(`${nameOf(resource)}: ${outcome.reason}`);
     reasons.set(nameOf(resource), outcome.reason);
+    fixes.push(...outcome.fixes ?? []);
     hasFailed = outcome.hasFailed;
   });
 
@@ -65,7 +68,28 @@ export async function drain(invocation: Invocation): Promise<number> {
   );
   for (const name of remaining.map(nameOf)) print(`  ${name}: ${reasons.get(name) ?? untried}`);
   const hasOtherData = reportOthers(invocation, server, all);
+  printFixes(invocation, fixes);
   return hasFailed || remaining.length > 0 || hasOtherData ? 1 : 0;
+}
+
+/** Prints one script for each server. Several databases can need the same role. */
+function printFixes({ print }: Invocation, fixes: readonly SqlFix[]): void {
+  if (fixes.length === 0) return;
+  print("");
+  print(
+    "The imports need the SQL below. Unlike the advice for an import, it takes access from the logins that it keeps out.",
+  );
+  print(
+    "First give their applications a connection Secret, and also those of a superuser, who cannot be kept out.",
+  );
+  for (const [server, ofServer] of Map.groupBy(fixes, (fix) => fix.server)) {
+    print("");
+    print(`-- Run this on ${server}, in the database postgres, and then drain again.`);
+    for (const [effect, alike] of Map.groupBy(ofServer, (fix) => fix.effect)) {
+      print(`-- ${effect}`);
+      for (const sql of new Set(alike.map((fix) => fix.sql))) print(`${sql};`);
+    }
+  }
 }
 
 /** Names the databases that no resource uses. Returns whether the server may have the only copy of one's data. */
@@ -94,6 +118,7 @@ function reportOthers({ print }: Invocation, server: ClassServer, all: readonly 
 interface Outcome {
   readonly reason: string;
   readonly hasFailed: boolean;
+  readonly fixes?: readonly SqlFix[];
 }
 
 async function moveOne(
@@ -115,6 +140,13 @@ async function moveOne(
     await finishMove(invocation, started);
     return undefined;
   } catch (error) {
+    if (error instanceof TransferFailed && error.fixes !== undefined) {
+      return {
+        reason: "It is an import that needs the SQL at the end.",
+        hasFailed: false,
+        fixes: error.fixes,
+      };
+    }
     // If kubectl has failed, the request may have been made all the same.
     return { reason: messageOf(error), hasFailed: started !== undefined || error instanceof KubectlFailed };
   }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { isImportId } from "../../api/provider_id.ts";
 import { formatQuantity } from "../../api/quantity.ts";
 import { replacedWindow } from "../../api/replaced_window.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
@@ -78,7 +79,7 @@ export async function startMove(
 
 function printWayBack(invocation: Invocation, { spec, status }: ExternalDatabase): void {
   const { version, print, warn } = invocation;
-  const window = replacedWindow(spec, status?.policies);
+  const window = isImportId(status?.providerId ?? "") ? undefined : replacedWindow(spec, status?.policies);
   const kept = window ? `for at least ${window}` : "until an administrator drops it";
   print(`  The old database is locked, and kept as a restore point ${kept}.`);
   if (window) {

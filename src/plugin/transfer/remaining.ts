@@ -44,7 +44,7 @@ export function withoutResource(
 }
 
 function adviceFor({ state, purgeAt }: HeldDatabase): string {
-  const toMove = "To move it, apply its manifest again, and repeat the drain, unless it was imported.";
+  const toMove = "To move it, apply its manifest again, and repeat the drain.";
   const kept = purgeAt === undefined ? "" : ` It is kept until at least ${purgeAt}.`;
   switch (state) {
     case "Moved":

@@ -8,7 +8,13 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { type CheckedTransfer, type HistoryEntry, isOpen, requestIdOf } from "../../api/transfer.ts";
+import {
+  type CheckedTransfer,
+  type HistoryEntry,
+  isOpen,
+  requestIdOf,
+  type SqlFix,
+} from "../../api/transfer.ts";
 import type { TransferIntent, TransferRequest } from "../../api/transfer_request.ts";
 import type { Invocation } from "../invocation.ts";
 import { reach } from "../waiting/follow.ts";
@@ -25,6 +31,13 @@ const CHECK_TIMEOUT_MS = 360_000;
 export interface Finished extends HistoryEntry {
   /** How long the command has waited for it, such as `72s`. */
   readonly elapsed: string;
+}
+
+/** A request that was refused, failed or was canceled. */
+export class TransferFailed extends Error {
+  constructor(message: string, readonly fixes: readonly SqlFix[] | undefined) {
+    super(message);
+  }
 }
 
 /** Has the operator check a request, and returns its answer. Throws if the request cannot work. */
@@ -185,7 +198,8 @@ function failure(invocation: Invocation, database: ExternalDatabase, answer: Ans
   const { kind, phase, message } = answer;
   const result = phase === "Failed" ? "failed" : `was ${phase.toLowerCase()}`;
   const instead = outageOf(database) === undefined ? "" : withoutServer(invocation);
-  return new Error(`The ${nounOf(kind)} of ${invocation.name} ${result}. ${message}${instead}`);
+  const text = `The ${nounOf(kind)} of ${invocation.name} ${result}. ${message}${instead}`;
+  return new TransferFailed(text, answer.phase === "Refused" ? answer.fixes : undefined);
 }
 
 /** Throws if the status says that the database's server is down. */

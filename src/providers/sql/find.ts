@@ -38,6 +38,10 @@ export async function findByName<S extends SqlServer>(
       else if (error.errorClass !== "absent") throw error;
     }
   }
+  // During a move, the name still means the old database.
+  for (const [id, { copy }] of found) {
+    if (copy?.move && !copy.move.isRecovery && found.has(copy.move.from)) found.delete(id);
+  }
   const [first, second] = found.values();
   if (first === undefined) {
     throw hidden ?? new ProviderError("absent", "No server has a database of this name");

@@ -101,7 +101,7 @@ export function clonesOf(id: string, tagged: readonly Database[]): readonly stri
   return tagged
     .filter((d) => d.id !== id && d.state !== "Deleting" && !(isRetained(d) && isOriginal(d)))
     .filter((d) => d.copy === undefined || !isSameDatabase(d.id, id))
-    .filter((d) => !d.copy?.move?.isRecovery)
+    .filter((d) => !d.copy?.move?.isRecovery && d.copy?.move?.from !== id)
     .map((d) => d.id).sort().slice(0, MAX_REPORTED_COPIES);
 }
 

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { isImportId } from "../../api/provider_id.ts";
 import { changesServer, type OpenTransfer } from "../../api/transfer.ts";
 import type { IntentOf } from "../../api/transfer_request.ts";
 import { type Database, idOnServer, serverOf } from "../../providers/provider.ts";
@@ -10,7 +11,7 @@ import { LONG_AGO } from "../../util/clock.ts";
 import { sentence } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import { hasVersionPrefix } from "../model/class.ts";
-import { specOf } from "../model/spec.ts";
+import { requestedId } from "../model/spec.ts";
 import { mayHaveStoppedLogins, OUTAGE_PATIENCE_MS, requestOf } from "../model/transfer.ts";
 import { matchVersion } from "../model/versions.ts";
 import type { ServerView } from "../view.ts";
@@ -29,14 +30,12 @@ export type MoveRequest = IntentOf<"Move" | "Recovery">;
 type Placed = Pick<Database, "id" | "version">;
 
 /** Returns why the resource cannot follow its database to another server, if it cannot. */
-export function moveObstacle(ctx: Context): string | undefined {
-  const { object } = ctx;
-  if (presentDatabase(ctx)?.handmade) {
-    return "An imported database cannot move, because the operator cannot disable the logins that it had before. " +
-      "Create a new resource, stop the applications, " +
-      `run "kubectl edb restore NEW --from=${object.metadata.name} -n ${object.metadata.namespace}", and give them the new Secret.`;
+export function moveObstacle({ object }: Context): string | undefined {
+  const requested = requestedId(object);
+  // An import's manifest needs the field, so the status notes where that now leads.
+  if (requested === undefined || (requested === object.status?.providerId && isImportId(requested))) {
+    return undefined;
   }
-  if (specOf(object).providerId === undefined) return undefined;
   return "A move changes the database's ID, and spec.providerId would name the old one. " +
     "Remove that field, also from your manifest, and move again. The resource keeps its database.";
 }

@@ -6,7 +6,7 @@
  */
 import { BACKUP_PREFIX } from "../../api/backups.ts";
 import { backupIdOf } from "../../api/point_names.ts";
-import { recordedFirstId } from "../../api/provider_id.ts";
+import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
 import { isBackupWithData, type RestorePoint, restorePointsOf } from "../../api/restore_points.ts";
 import { databaseKeyOf, timeInBackupId } from "../../backups/layout.ts";
 import { lastBackupTime, lastRestoreTime, type SeriesContents } from "../../backups/series.ts";
@@ -14,7 +14,7 @@ import type { Context } from "../context.ts";
 import { lastBackupAt } from "./backup_times.ts";
 import { backupsOf, isBucketPending } from "./backups.ts";
 import { awaitsRecovery, lostBackups, lostSeries } from "./loss.ts";
-import { restorePointsStatus } from "./restore_points.ts";
+import { oldDatabases, restorePointsStatus } from "./restore_points.ts";
 
 /** Why the operator does not choose a restore point. A user can still request it, but it may not load. */
 export type PointFlaw = "emptied" | "predatesRestore" | "trialFailed" | "needsAdministrator" | "recreated";
@@ -96,8 +96,10 @@ function newestTrusted(ctx: Context, keys: readonly string[], points: readonly R
  */
 function pointsOf(ctx: Context, keys: readonly string[]): RestorePoint[] {
   const restored = keys.length === 0 ? [] : restoredSeries(ctx).map(({ databaseKey }) => databaseKey);
+  const firstIds = new Map(oldDatabases(ctx).map((old) => [old.id, firstIdOf(old)]));
   const restorePoints = restorePointsStatus(ctx)?.filter(({ kind, providerId = "" }) =>
-    (kind === "Backup" || kind === "Moved") && [...keys, ...restored].includes(databaseKeyOf(providerId))
+    (kind === "Backup" || kind === "Moved") &&
+    [...keys, ...restored].includes(databaseKeyOf(firstIds.get(providerId) ?? providerId))
   );
   return restorePointsOf({ ...ctx.object, status: { restorePoints } }, []);
 }

@@ -5,7 +5,7 @@
  */
 import { pointsByPlace, withPoints } from "../../api/listed_points.ts";
 import { type ListedPoint, MAX_KEPT_DATA } from "../../api/point_schema.ts";
-import { firstIdOf } from "../../api/provider_id.ts";
+import { firstIdOf, recordsDatabase } from "../../api/provider_id.ts";
 import { restoreCommand, restorePointsOf, suggestedPoint } from "../../api/restore_points.ts";
 import { isLeftBehind } from "../../providers/database.ts";
 import { type Database, isSameDatabase } from "../../providers/provider.ts";
@@ -74,7 +74,7 @@ function pointsIn(ctx: Context, old: Database): ListedPoint[] {
 
 /** Returns what has become of an old database's successor, apart from outages. */
 function successorIn(ctx: Context, old: Database): Successor {
-  if (!isSameDatabase(ctx.object.status?.providerId, old.id)) return "gone";
+  if (!recordsDatabase(ctx.object, old)) return "gone";
   const database = presentDatabase(ctx);
   return database !== undefined && predatesRecreation(old, database) ? "recreatedByHand" : "inService";
 }

@@ -6,7 +6,7 @@
  */
 import { TAG } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
-import { isSameDatabase } from "../../api/provider_id.ts";
+import { firstIdOf, isSameDatabase } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
 import { lastRestoreTime } from "../../backups/series.ts";
@@ -34,7 +34,7 @@ export function unusedPredecessors(ctx: Context, id?: string): readonly Predeces
 /** Returns the `skipped` tag for a new database, or for the existing one that the resource takes. */
 export function skippedTagOf(
   ctx: Context,
-  taken?: { id: string; tag: string | undefined },
+  taken?: { id: string; firstId: string; tag: string | undefined },
 ): string | undefined {
   // A copy from `kubectl edb copy` is unrelated to earlier databases that had its name, so it skips none.
   if (copyRequestOf(ctx.object) !== undefined) return undefined;
@@ -44,13 +44,16 @@ export function skippedTagOf(
   const passedOver = taken === undefined
     ? []
     : unusedPredecessors(ctx, taken.id).filter((each) => belongsTo(situation.tenant, each));
-  const skipped = [...passedOver, ...skippedIn(situation)].filter(({ id }) => !isSameDatabase(id, taken?.id));
+  const skipped = [...passedOver, ...skippedIn(situation)].filter((each) =>
+    !isSameDatabase(firstIdOf(each), taken?.firstId)
+  );
   return skipRecord(skipped, successionsIn(ctx, skipped), taken?.tag, ctx.object.status?.internal?.skipped);
 }
 
 /** Returns the new value of the `skipped` tag of the resource's database, if that lacks a skip. */
 export function outdatedSkippedTag(ctx: Context, database = presentDatabase(ctx)): string | undefined {
-  const skipped = skippedIn(situationOf(ctx)).filter(({ id }) => !isSameDatabase(id, database?.id));
+  const firstId = database && firstIdOf(database);
+  const skipped = skippedIn(situationOf(ctx)).filter((each) => !isSameDatabase(firstIdOf(each), firstId));
   if (database === undefined || skipped.length === 0) return undefined;
   const tag = skipRecord(skipped, successionsIn(ctx, skipped), database.tags[TAG.skipped]);
   return tag === database.tags[TAG.skipped] ? undefined : tag;

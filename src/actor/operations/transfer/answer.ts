@@ -4,7 +4,7 @@
  * @module
  */
 import { backupIdOf } from "../../../api/point_names.ts";
-import { changesServer, type OpenTransfer, requestIdOf } from "../../../api/transfer.ts";
+import { changesServer, type OpenTransfer, requestIdOf, type SqlFix } from "../../../api/transfer.ts";
 import type { TransferRequest } from "../../../api/transfer_request.ts";
 import { BucketError } from "../../../backups/bucket.ts";
 import { ProviderError, TIMED_OUT } from "../../../providers/provider.ts";
@@ -56,6 +56,7 @@ export function checkTransfer(run: OperationRun): Promise<void> {
       (source, options) => source.describe(options),
     ).catch(refuseUnreadableCopy(run, intent));
     const refusals: string[] = [];
+    let fixable: ProviderError | undefined;
     for (const target of ends.targets) {
       const { attempt: _, ...described } = attemptTo(target);
       const server = changesServer(intent.kind) ? serverView(run.ctx.view, target) : undefined;
@@ -68,6 +69,7 @@ export function checkTransfer(run: OperationRun): Promise<void> {
         if (!(error instanceof ProviderError)) throw error;
         if (error.errorClass !== "rejected") run.env.requestPoll(); // The poll finds what the check has left behind.
         if (server === undefined || isInterruption(run, error)) throw error;
+        if (error.fixes !== undefined) fixable ??= error;
         refusals.push(`It cannot go to ${server.endpoint}: ${sentence(error.message)}`);
       });
       if (result === undefined) continue;
@@ -81,7 +83,7 @@ export function checkTransfer(run: OperationRun): Promise<void> {
         recoveryOffer(ctx, newestData(ctx)),
       );
     }
-    throw new OperationError("rejected", refusals.join(" "));
+    throw fixable ?? new OperationError("rejected", refusals.join(" "));
   });
 }
 
@@ -219,16 +221,16 @@ async function answer(
       attempt >= MAX_ATTEMPTS;
     if (isLastTimeout) return await refuse(run, `${sentence(message)} ${TOO_SLOW}`);
     if (failure !== "refused" && !isBucketDown) throw error;
-    await refuse(run, message);
+    await refuse(run, message, error instanceof ProviderError ? error.fixes : undefined);
   }
 }
 
-async function refuse(run: OperationRun, message: string): Promise<void> {
+async function refuse(run: OperationRun, message: string, fixes?: readonly SqlFix[]): Promise<void> {
   const { env, ctx } = run;
   const request = currentRequestId(ctx.object);
   precondition("sameTransfer", request);
   const kind = requestOf(ctx.object)?.kind;
-  await writeTransfer(run, { phase: "Refused", kind, request, time: timestamp(env.clock), message });
+  await writeTransfer(run, { phase: "Refused", kind, request, time: timestamp(env.clock), message, fixes });
   const { action } = TRANSFER_WORDS[kindOf(ctx)];
   // Someone could run a statement that was cut.
   const note = message.length > MAX_LINE ? "The cause and the fix are in status.transfer.message." : message;

@@ -5,13 +5,15 @@
  */
 import { TAG } from "../../../api/constants.ts";
 import { withPoints } from "../../../api/listed_points.ts";
-import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
+import { isImportId, recordedFirstId } from "../../../api/provider_id.ts";
+import type { ExternalDatabase, ExternalDatabaseStatus } from "../../../api/schema.ts";
 import { mergeStatus } from "../../../api/status.ts";
 import { commitsInBucket, type OpenTransfer } from "../../../api/transfer.ts";
 import { isLiveSide } from "../../../providers/database.ts";
 import { type Database, decidingDatabaseOf, ProviderError } from "../../../providers/provider.ts";
 import type { Observation } from "../../../resource/model/database.ts";
 import { replacedWindowSeconds } from "../../../resource/model/replaced.ts";
+import { requestedId } from "../../../resource/model/spec.ts";
 import { stopsWriters } from "../../../resource/model/transfer.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { transferOf } from "../../../resource/queries/transfer.ts";
@@ -86,6 +88,7 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   const endpoint = hasMoved ? database?.endpoint ?? await addressOfLostTarget(run, transfer) : undefined;
   const status: ExternalDatabaseStatus = {
     ...(database && await recordOrigin(run, transfer, database)),
+    ...(kind === "Move" && hasMoved && followImport(object, target)),
     providerId: target,
     // Beside the new ID, the old endpoint would make the old server look like a replacement of the new one.
     ...(endpoint !== undefined && { endpoint }),
@@ -97,6 +100,15 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   if (observation.kind !== "gone") storeRead(run, observation);
   // The poll shows that the old database is out of use, and the next move is placed by the servers' counts.
   if (hasMoved) env.requestPoll();
+}
+
+/** Returns the notes that tie a moved import to its backups and its manifest, even if the new server is already lost. */
+function followImport(object: ExternalDatabase, id: string): ExternalDatabaseStatus {
+  if (!isImportId(id)) return {};
+  const name = requestedId(object) === object.status?.providerId ? object.spec.providerId : undefined;
+  return {
+    internal: { firstProviderId: recordedFirstId(object), ...(name && { resolvedProviderId: { name, id } }) },
+  };
 }
 
 /** Returns what the status says about the origin of the data that a restore or a recovery has committed. */

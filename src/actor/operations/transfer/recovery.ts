@@ -8,8 +8,8 @@ import { originOf } from "../../../api/copy.ts";
 import {
   firstIdOf,
   idOnServer,
+  isImportId,
   isSameDatabase,
-  lastingId,
   recordedFirstId,
 } from "../../../api/provider_id.ts";
 import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
@@ -115,12 +115,18 @@ export async function requireNoDuplicate(run: OperationRun, lost: Lost): Promise
     if (identity === undefined || problem !== undefined) continue;
     const read = await readById(run, idOnServer(lost.id, identity));
     if (read.kind === "absent" || !isLiveSide(read.database)) continue;
-    // A stranger's database with the same chosen name has no record and the wrong owner. The target's check reports it.
-    const isStranger = !(TAG.uid in read.database.tags) && read.database.state === "Failed";
-    if (!isStranger && isSameDatabase(firstIdOf(read.database), firstIdOf(lost))) {
-      throw alreadyHeld(`Server ${address}`);
-    }
+    if (mayBeSame(read.database, lost)) throw alreadyHeld(`Server ${address}`);
   }
+}
+
+/** Returns whether a database that has the lost one's name may be that database. */
+function mayBeSame(database: Database, lost: Lost): boolean {
+  const isSame = isSameDatabase(firstIdOf(database), firstIdOf(lost));
+  if (TAG.uid in database.tags) return isSame;
+  // A stranger's database with the same chosen name has no record and the wrong owner. The target's check reports it.
+  if (database.state === "Failed") return false;
+  // An import that has lost its record has also lost its first ID.
+  return isSame || database.problem?.kind === "Conflict";
 }
 
 function alreadyHeld(server: string): OperationError {
@@ -186,7 +192,7 @@ function recoveredTags(
     : { ...lost.tags, [TAG.restoredFrom]: originOf(restoreFrom) };
   return patched(before, {
     ...ownerTags(run, { database: lost, namespaceUid }, { returns: true, inherited }),
-    ...(lastingId(lost.id) === lost.id && { [TAG.firstId]: firstIdOf(lost) }),
+    ...(isImportId(lost.id) && { [TAG.firstId]: firstIdOf(lost) }),
   });
 }
 

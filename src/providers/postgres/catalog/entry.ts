@@ -15,7 +15,7 @@ import { type DatabaseRecord, installedExtensions, recordSchema } from "../recor
 import { formatVersion, versionOf } from "./versions.ts";
 import { identifier, SIBLINGS, STORES, SYSTEM_NAME } from "../statements.ts";
 import { type CatalogRow, idOfRow, isCreated, isRecreated, usernameOf } from "./rows.ts";
-import { transferRecordOf } from "./siblings.ts";
+import { allSiblings, transferRecordOf } from "./siblings.ts";
 import { conflictOf, expectedOwner, type Standing, standingOf } from "./standing.ts";
 import { stateOf } from "./state.ts";
 
@@ -61,7 +61,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
   const stored = row.record === null ? undefined : parseRecord(recordSchema, row.record);
   const standing = standingOf(row, stored);
   const owner = expectedOwner(row);
-  const exists = row.owner === owner;
+  const exists = row.owner === owner && standing !== "nameTaken";
   const facts: Facts = {
     key,
     name,
@@ -90,7 +90,7 @@ function describe(facts: Facts, origin: RowOrigin): Database {
     original: isOriginal(row, record, origin),
     databaseName: name,
     ...(isHandmade(facts, origin) && { handmade: true }),
-    ...(!isCreated(key) && { dropStatement: `DROP DATABASE ${identifier(name)};` }),
+    ...(!isCreated(key) && { dropStatement: dropStatementOf(facts) }),
     engine: "postgres",
     version: formatVersion(versionOf(row.version)),
     ...(record === undefined ? withoutRecord(row, origin) : fromRecord(record, facts, origin)),
@@ -110,6 +110,13 @@ function describe(facts: Facts, origin: RowOrigin): Database {
       },
     }),
   };
+}
+
+/** After a move, the import's own name is the live database's, so no statement may have it. */
+function dropStatementOf(facts: Facts): string {
+  const hasLeft = !facts.exists && facts.record?.transfers?.move?.switchedAt !== undefined;
+  return (hasLeft ? allSiblings(facts) : [facts]).map(({ name }) => `DROP DATABASE ${identifier(name)};`)
+    .join(" ");
 }
 
 /** Returns the fields of a database that its record decides. */

@@ -1,6 +1,6 @@
 /**
  * Finds a database's siblings: the staging and replaced databases of its restores, which have the same owner role.
- * The database that a move has left behind also becomes a sibling, if its name is needed again.
+ * The database that a move has left behind also becomes a sibling, if it is an import or its name is needed again.
  *
  * A sibling's name says whose it is and when it was made, so a lost or outdated record hides none. Tenants can
  * neither create nor rename databases. Only the record says whether replaced data may be dropped.
@@ -93,8 +93,9 @@ export function withRecreation({ row, record }: Family): DatabaseRecord["transfe
 export function transferRecordOf(family: Family): TransferRecord {
   const { generation = 0, last, staging, move, completedMoves, recreatedAt } = withRecreation(family) ?? {};
   const left = leftDataOf(family);
-  // The owner of an import keeps its login, and loses only its access.
-  const isOpen = isCreated(family.row.key) && family.row.owner_can_log_in === true;
+  const { key, name, owner_can_log_in } = family.row;
+  // The owner of an import may keep its login. A move closes that database by renaming it.
+  const isOpen = isCreated(key) ? owner_can_log_in === true : left?.name === name && !move?.hasReturned;
   const hasStaging = staging !== undefined || siblingsOf(family.row, "staging").length > 0;
   return {
     generation,

@@ -8,6 +8,7 @@ import { askToRun } from "../../sql/servers.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { deleteRecord, identifier, markLogin } from "../statements.ts";
 import { type CatalogRow, isCreated, isRecreated, usernameOf } from "./rows.ts";
+import { siblingsOf } from "./siblings.ts";
 import { hasMissed, STEP } from "./stamp.ts";
 
 /** How a database relates to the operator's record of it. */
@@ -24,7 +25,7 @@ export type Standing =
   | "recreated"
   /** The database may hold the tenant's data, but an unexpected role owns it. */
   | "otherOwner"
-  /** Someone else took the name before the operator created the database, or after it dropped it. */
+  /** Someone else took the name before the operator created the database, or after it dropped or renamed it. */
   | "nameTaken"
   /** Only the record exists. The database was dropped, or is not created yet. */
   | "missing";
@@ -32,6 +33,11 @@ export type Standing =
 /** Classifies a row that has a database, a record or both. */
 export function standingOf(row: CatalogRow, record: DatabaseRecord | undefined): Standing {
   if (row.owner === null) return "missing"; // Every database that exists has an owner.
+
+  // An application that still has an import's old address may create the database again.
+  if (record?.transfers?.move?.switchedAt && !isCreated(row.key) && siblingsOf(row, "moved").length > 0) {
+    return "nameTaken";
+  }
 
   const owner = expectedOwner(row);
   if (row.owner !== owner) {

@@ -71,13 +71,13 @@ function stateWithoutDatabase(
     return unfinishedCreate(row, record);
   }
   if (record.copy?.stage === "discarding") return COPYING;
-  return keepsOldData(row, record) ? MOVED : { state: "Failed", providerState: DROPPED };
+  return keepsOldData(row, record) ? departure(record)! : { state: "Failed", providerState: DROPPED };
 }
 
 /** Returns whether a move has left siblings behind. They stay listed even if no database has the record's name. */
 function keepsOldData(row: CatalogRow, { transfers }: DatabaseRecord): boolean {
   const siblings = [...siblingsOf(row, "moved"), ...siblingsOf(row, "replaced")];
-  return transfers?.move?.stage === "retired" && siblings.length > 0;
+  return transfers?.move?.switchedAt !== undefined && siblings.length > 0;
 }
 
 function unfinishedCreate(row: CatalogRow, { obstacle }: DatabaseRecord): State {

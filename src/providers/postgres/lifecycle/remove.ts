@@ -191,7 +191,7 @@ export async function destroy(
   { erasesReplaced = false }: DeleteRequest = {},
 ): Promise<void> {
   const { key, name, owner, row } = found;
-  if (found.exists) checkCreated(name, found.database);
+  if (found.exists || siblingsOf(row, "moved").length > 0) checkCreated(name, found.database);
   requireDisposable(found, erasesReplaced);
   for (const sibling of allSiblings(found)) await dropSibling(session, found, sibling);
   const names = unshared(roles, found);

@@ -6,14 +6,15 @@
  *
  * @module
  */
-import type { ProviderError } from "../../provider.ts";
+import type { SqlFix } from "../../../api/transfer.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
+import { isCreated } from "../catalog/rows.ts";
 import { listed } from "../dump/fidelity.ts";
 import type { Session } from "../session.ts";
-import { identifier, literal } from "../statements.ts";
+import { identifier, literal, SIBLINGS } from "../statements.ts";
 import { IS_OPERATOR } from "../usernames.ts";
-import { cannotMove, MAX_REFUSAL } from "./errors.ts";
+import { MAX_REFUSAL } from "./errors.ts";
 
 /** How one login gets into the database. */
 interface Access {
@@ -24,20 +25,35 @@ interface Access {
   readonly memberships: readonly Readonly<Record<"revoke" | "grant", string>>[];
   /** False if the operator would grant that access again, or if other grants can depend on it. */
   readonly isRevocable: boolean;
+  /** Another database in which it has objects, grants or a session. */
+  readonly elsewhere: string | null;
 }
 
-/** Selects the {@linkcode Access} of the logins $2 to database $1, whose own roles are $3 and `connectRoles` $4. */
+/** How to keep the other writers out of a database. */
+export interface Lockout {
+  readonly message: string;
+  /** Unset if no SQL spares their other databases. */
+  readonly fix?: Omit<SqlFix, "server">;
+}
+
+/**
+ * Selects the {@linkcode Access} of the logins $2 to database $1, whose own roles are $3 and `connectRoles` $4.
+ * For an import ($5), the right to pass access on counts only once it was used, because its logins leave for good.
+ */
 const ACCESS = `SELECT rolname::text AS login, coalesce(grantees, '{}') AS grantees,
-  coalesce(memberships, '[]') AS memberships, (is_fixed OR is_delegated) IS NOT TRUE AS "isRevocable"
+  coalesce(memberships, '[]') AS memberships, (is_fixed OR is_delegated OR r.oid = datdba) IS NOT TRUE AS "isRevocable",
+  (SELECT min(o.datname::text) FROM pg_database o WHERE o.datname NOT IN ($1, 'postgres') AND o.datname !~ '${SIBLINGS}'
+    AND o.oid IN (SELECT datid FROM pg_stat_activity WHERE usesysid = r.oid
+      UNION SELECT CASE dbid WHEN 0 THEN objid ELSE dbid END FROM pg_shdepend WHERE refobjid = r.oid)) AS elsewhere
 FROM pg_roles r, pg_database d, LATERAL (
   SELECT array_agg(CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END) AS grantees,
-    bool_or(is_grantable OR grantor <> datdba OR pg_get_userbyid(grantee) = ANY($4) OR ${
-  IS_OPERATOR("grantee")
-}) AS is_fixed
+    bool_or(is_grantable AND (NOT $5 OR grantee IN (SELECT a.grantor FROM aclexplode(datacl) a))
+      OR grantor <> datdba OR pg_get_userbyid(grantee) = ANY($4) OR ${IS_OPERATOR("grantee")}) AS is_fixed
   FROM aclexplode(datacl) WHERE privilege_type = 'CONNECT' AND pg_get_userbyid(grantee) <> ALL($3)
     AND CASE grantee WHEN 0 THEN true ELSE pg_has_role(r.oid, grantee, 'USAGE') END
 ) grants, LATERAL (
-  SELECT bool_or(admin_option) AS is_delegated, json_agg(json_build_object(
+  SELECT bool_or(admin_option AND (NOT $5 OR options ? 'set_option'
+    AND (roleid, member) IN (SELECT roleid, grantor FROM pg_auth_members))) AS is_delegated, json_agg(json_build_object(
     'revoke', format('REVOKE %s FROM %s%s', roleid::regrole, member::regrole,
       CASE WHEN options ? 'set_option' AND grantor <> 10 THEN ' GRANTED BY ' || grantor::regrole END),
     'grant', format('GRANT %s TO %s%s', roleid::regrole, member::regrole,
@@ -45,29 +61,50 @@ FROM pg_roles r, pg_database d, LATERAL (
   FROM pg_auth_members m, to_jsonb(m) options
   WHERE pg_get_userbyid(roleid) = ANY($3) AND pg_get_userbyid(member) <> ALL($3)
     AND NOT ${IS_OPERATOR("m.member")} AND pg_has_role(r.oid, member, 'MEMBER')
+    AND NOT options @> '{"set_option": false, "inherit_option": false}'
 ) roles
 WHERE datname = $1 AND rolname = ANY($2) ORDER BY 1`;
 
-/** Returns the refusal of a move while these `logins` could write. `own` lists the database's roles. */
-export async function refuseWriters(
+/** Returns the advice for these `logins`, which could write. `own` lists the database's roles. */
+export async function lockoutOf(
   session: Session,
   found: CatalogEntry,
   logins: readonly string[],
   own: readonly string[],
-): Promise<ProviderError> {
-  const all = await session.query<Access>(ACCESS, [found.name, logins, own, found.row.connect_roles]);
-  const cause = `Logins that the operator cannot stop could write during the move: ${listed(logins)}. ` +
-    "They keep their grants on tables if the new server has roles of the same names.";
-  let text = `${cause} ${advice(found, all)}`;
-  // A message that is cut would lose the way back.
-  for (let count = all.length - 1; text.length > MAX_REFUSAL && count > 0; count = Math.floor(count * 0.9)) {
-    const partialAdvice = advice(found, all.slice(0, count));
-    text = `${cause} This covers ${count} of them, and the next refusal covers more. ${partialAdvice}`;
+): Promise<Lockout> {
+  const { key, name, owner, row } = found;
+  const isImport = !isCreated(key);
+  // The Secret's login connects through the owner role, so that keeps its grant.
+  const all = await session.query<Access>(ACCESS, [
+    name,
+    logins,
+    [...own, owner],
+    row.connect_roles,
+    isImport,
+  ]);
+  const cause = `Logins that the operator cannot stop could write during the move: ${listed(logins)}.`;
+  const shared = all.find(({ isRevocable, elsewhere }) => !isRevocable && elsewhere !== null);
+  if (isImport && shared !== undefined) {
+    return {
+      message:
+        `${cause} Only NOLOGIN keeps ${shared.login} out, but it also uses database ${shared.elsewhere}. ` +
+        "Ask an administrator to give the applications there another login, and then to disable this one.",
+    };
   }
-  return cannotMove(text);
+  const caveat = isImport
+    ? "Unlike the advice for the import, this fix takes their access away, so first give their applications a connection Secret."
+    : "They keep their grants on tables if the new server has roles of the same names.";
+  // A message that is cut would lose the way back. An import's also needs room for the new server's roles.
+  const room = isImport ? MAX_REFUSAL - 1_000 : MAX_REFUSAL;
+  for (let count = all.length;; count = Math.floor(count * 0.9)) {
+    const part = count < all.length ? ` This covers ${count} of them, and the next refusal covers more.` : "";
+    const { message, fix } = advice(found, all.slice(0, count));
+    const text = `${cause} ${caveat}${part} ${message}`;
+    if (text.length <= room || count <= 1) return { message: text, fix };
+  }
 }
 
-function advice(found: CatalogEntry, all: readonly Access[]): string {
+function advice(found: CatalogEntry, all: readonly Access[]): Required<Lockout> {
   const disabled = all.filter(({ isRevocable }) => !isRevocable).map(({ login }) => login);
   const { revokes, grants } = changesOf(found, all.filter(({ isRevocable }) => isRevocable));
   const alter = (option: string) => disabled.map((login) => `ALTER ROLE ${identifier(login)} ${option}`);
@@ -75,7 +112,7 @@ function advice(found: CatalogEntry, all: readonly Access[]): string {
   const close = ["BEGIN", ...alter("NOLOGIN"), ...revokes, "COMMIT", endSessions(found, disabled)];
   const undo = (statements: readonly string[], where: string) =>
     statements.length === 0 ? [] : [`To undo that, run (${where}): ${statements.join("; ")};`];
-  return [
+  const message = [
     ...disabled.length > 0
       ? [`The fix keeps ${listed(disabled)} out of every database on the old server.`]
       : [],
@@ -83,6 +120,11 @@ function advice(found: CatalogEntry, all: readonly Access[]): string {
     ...undo(grants, "on the new server after the move, or on the old one if the database stays"),
     ...undo(alter("LOGIN"), "on the old server, once nothing writes to the old database"),
   ].join(" ");
+  const logins = all.map(({ login }) => login).join(", ");
+  const reversal = [...grants, ...alter("LOGIN")].join("; ");
+  const effect =
+    `This keeps ${logins} out of ${found.name}. If the database stays, this undoes it: ${reversal};`;
+  return { message, fix: { effect, sql: close.join("; ") } };
 }
 
 /** The owner's role is set because a `REVOKE` by an administrator who is no superuser would only warn. */
@@ -94,7 +136,7 @@ function changesOf({ name, owner }: CatalogEntry, all: readonly Access[]) {
   const grantees = unique(all.flatMap((each) => each.grantees)).join(", ");
   if (grantees !== "") {
     const [asOwner, connect] = [`SET ROLE ${identifier(owner)}`, `CONNECT ON DATABASE ${identifier(name)}`];
-    revokes.push(asOwner, `REVOKE ${connect} FROM ${grantees}`, "RESET ROLE");
+    revokes.unshift(asOwner, `REVOKE ${connect} FROM ${grantees}`, "RESET ROLE");
     grants.push(asOwner, `GRANT ${connect} TO ${grantees}`, "RESET ROLE");
   }
   return { revokes, grants };

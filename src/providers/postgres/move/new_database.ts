@@ -7,9 +7,10 @@
  * @module
  */
 import { randomUUID } from "node:crypto";
-import { firstIdOf } from "../../../api/provider_id.ts";
+import { TAG } from "../../../api/constants.ts";
+import { firstIdOf, isImportId } from "../../../api/provider_id.ts";
 import type { CompletedMove } from "../../capabilities/transfers.ts";
-import { isLeftBehind, type TemporaryLogin, type TransferRef } from "../../provider.ts";
+import { type Database, isLeftBehind, type TemporaryLogin, type TransferRef } from "../../provider.ts";
 import { enabledIn } from "../../sql/logins.ts";
 import { loginName } from "../../sql/names.ts";
 import { askToRun } from "../../sql/servers.ts";
@@ -39,6 +40,7 @@ import { visit } from "../users/visit.ts";
 import { cannotMove } from "./errors.ts";
 import { applyGlobals, createRoles, lostGlobals } from "./globals.ts";
 import { giveUpName } from "./old_database.ts";
+import { requirePrepared } from "./preparation.ts";
 import type { Blueprint } from "./source.ts";
 
 /** How many earlier servers a record remembers, in case one of them is restored from a backup. */
@@ -108,6 +110,7 @@ function firstRecord(
   const { transfers } = record;
   return {
     ...record,
+    tags: recovery ? record.tags : tagsAfterMove({ id: source.id, tags: record.tags }),
     address: server.label,
     instance: undefined,
     stamp: undefined,
@@ -133,6 +136,11 @@ function firstRecord(
   };
 }
 
+/** Returns the old database's tags. An import also needs its first ID, because its name does not identify it. */
+function tagsAfterMove(old: Pick<Database, "id" | "tags">): Database["tags"] {
+  return isImportId(old.id) ? { ...old.tags, [TAG.firstId]: firstIdOf(old) } : old.tags;
+}
+
 /** Removes what earlier moves have left without any data of value. Throws `rejected` if a name is still taken. */
 async function clearNames(step: Step, transfer: TransferRef, source: Blueprint): Promise<void> {
   const { session, id } = step;
@@ -147,6 +155,7 @@ async function clearNames(step: Step, transfer: TransferRef, source: Blueprint):
   const taken = (what: string) =>
     cannotMove(`The ${what} is taken on the server. Ask an administrator to add another server.`);
   if ((await session.query(NAME_IN_USE, [id.name])).length > 0) throw taken(`database name ${id.name}`);
+  if (transfer.kind === "Move" && !isCreated(keyOf(id))) await requirePrepared(step, source);
   // Any tenant can keep a role from being dropped, by granting it something.
   for (const { name, canLogIn, owns } of await ownRoles(session, keyOf(id))) {
     if (canLogIn || owns.length > 0) throw taken(`username ${name}`);
@@ -274,7 +283,7 @@ export async function open({ session, read }: Step, old?: Recorded): Promise<voi
   const time = old?.record.transfers?.move?.switchedAt ?? found.row.now.toISOString();
   const completedMove = { from, request: last.request, generation, time, isRecovery };
   const save = saveRecord(found, {
-    ...completed(found, { ...record, tags: (old?.record ?? record).tags }),
+    ...completed(found, { ...record, tags: old ? tagsAfterMove(old.database) : record.tags }),
     transfers: {
       ...transfers,
       last: { ...last, outcome: "committed" },
@@ -323,7 +332,7 @@ async function remove({ session }: Step, found: CatalogEntry): Promise<void> {
   await regainRoles(session, found);
   const roles = await ownRoles(session, found.key);
   if (isCreated(found.key) || !isUnopened(found)) return await destroy(session, found, found.record!, roles);
-  // The recovery of an import has created both this database and its owner role.
+  // The move or recovery of an import has created both this database and its owner role.
   const owner = {
     name: found.owner,
     canLogIn: false,

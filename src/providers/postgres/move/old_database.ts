@@ -4,9 +4,10 @@
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
-import { isLeftBehind, type RetireRequest } from "../../provider.ts";
+import { isLeftBehind, movedTo, type RetireRequest } from "../../provider.ts";
 import { newLock } from "../../sql/undelete.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
+import { isCreated } from "../catalog/rows.ts";
 import { leftDataOf, replacedOf } from "../catalog/siblings.ts";
 import { raiseStamp, STEP } from "../catalog/stamp.ts";
 import { destroyUnused } from "../lifecycle/remove.ts";
@@ -24,7 +25,12 @@ import { ownRoles } from "../users/users.ts";
 import { cannotMove } from "./errors.ts";
 
 /** Closes the database for good, in the transaction that saves the ledger of a move that has switched. */
-export async function closeOld(session: Session, found: Recorded, transfers: Ledger): Promise<void> {
+export async function closeOld(
+  session: Session,
+  found: Recorded,
+  transfers: Ledger,
+  also: readonly string[] = [],
+): Promise<void> {
   const own = (await ownRoles(session, found.key)).map(({ name }) => name);
   // With the stamp, a record from an older backup cannot make this database live again.
   const [stamp, stamping] = raiseStamp(found, STEP.newOwner);
@@ -39,7 +45,7 @@ export async function closeOld(session: Session, found: Recorded, transfers: Led
   await force(
     session,
     own,
-    [save, ...stamping, ...own.map(disableLogin), closeSibling(found, found.name)].join("; "),
+    [save, ...stamping, ...own.map(disableLogin), closeSibling(found, found.name), ...also].join("; "),
   );
 }
 
@@ -74,6 +80,10 @@ export async function retire(step: Step, request: RetireRequest): Promise<void> 
   const { completedMove: { from, request: id, generation, time, isRecovery }, to, address } = request;
   const found = await readOwned(step, request.owner);
   if (found.conflict !== undefined) throw cannotMove(found.conflict);
+  // An import that has switched is already closed, under another name.
+  if (!found.exists && movedTo(found.database) !== undefined) {
+    return await release(step, request.windowSeconds);
+  }
   if (generationOf(found.record) > generation || found.record.copy !== undefined || !found.exists) {
     throw cannotMove("The database has changed since its move.");
   }
@@ -89,6 +99,7 @@ export async function retire(step: Step, request: RetireRequest): Promise<void> 
     move: { to, stage: "switched", switchedAt, address, hasReturned: isRecovery },
   });
   await release(step, request.windowSeconds);
+  if (!isCreated(found.key) && !isRecovery) await giveUpName(step.session, await step.readRecord());
 }
 
 /** Implements `Transfers.purgeLeftBehind`. */
@@ -107,8 +118,13 @@ export async function purgeLeftBehind(step: Step, owner: string): Promise<void> 
 export async function giveUpName(session: Session, found: CatalogEntry): Promise<string | undefined> {
   const left = leftDataOf(found);
   if (left === undefined || left.name === left.siblingName) return left?.siblingName;
-  await requireNoObstacle(session, left.name, foreignSessions(left.name));
   await regainRoles(session, found);
-  await session.mutate(`${endSessionsIn(left.name)}; ${rename(found, [[left.name, left.siblingName]])}`);
+  await session.mutate((await prepareRename(session, found, left.siblingName)).join("; "));
   return left.siblingName;
+}
+
+/** Returns the statements that rename the database. Throws `busy` if they could not end one of its sessions. */
+export async function prepareRename(session: Session, found: CatalogEntry, to: string): Promise<string[]> {
+  await requireNoObstacle(session, found.name, foreignSessions(found.name));
+  return [endSessionsIn(found.name), rename(found, [[found.name, to]])];
 }

@@ -16,12 +16,12 @@ import {
 import { enabledIn, userAt } from "../../sql/logins.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf, isCreated, usernameOf } from "../catalog/rows.ts";
-import { withRecreation } from "../catalog/siblings.ts";
+import { siblingPrefix, withRecreation } from "../catalog/siblings.ts";
 import type { Description } from "../dump/description.ts";
 import type { Purpose } from "../dump/fidelity.ts";
 import type { Connection } from "../dump/program.ts";
 import type { DatabaseRecord } from "../record.ts";
-import { requireSwappable } from "../transfer/checks.ts";
+import { checkSessions, requireSwappable } from "../transfer/checks.ts";
 import {
   type Ledger,
   outcomeOf,
@@ -43,11 +43,16 @@ import { copyLoginName, ownRoles } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
 import { cannotMove } from "./errors.ts";
 import { type Globals, loginNames, readGlobals } from "./globals.ts";
-import { closeOld } from "./old_database.ts";
-import { openWrite, requireNoWriters } from "./writers.ts";
+import type { Lockout } from "./lockout.ts";
+import { closeOld, prepareRename } from "./old_database.ts";
+import { inspectWriters, openWrite } from "./writers.ts";
 
 /** How many logins a {@linkcode Blueprint} names. */
 export const MAX_OTHER_LOGINS = 50;
+
+const SUPERUSERS =
+  "A superuser cannot be kept out, so first give any application that connects as one a connection " +
+  "Secret. The switch renames the old database, so that the old address then fails for every login.";
 
 /** What the new server needs to make the same database, without its contents. */
 export interface Blueprint extends Description {
@@ -55,6 +60,8 @@ export interface Blueprint extends Description {
   readonly globals: Globals;
   /** The first logins with access that the operator did not create. */
   readonly otherLogins: readonly string[];
+  /** Set if an import still has other writers, on the `server` with this address. */
+  readonly lockout?: Lockout & { readonly server: string };
 }
 
 /** A database whose temporary login waits until the SQL expression `mayStart` is true. */
@@ -71,28 +78,45 @@ export function moveSource({ change }: Steps, transfer: TransferRef): Source<Blu
   const sized = <T extends Blueprint>(details: T) => ({ bytes: details.contents.bytes, details });
   return {
     describe: (options) =>
-      change(id, options, async (step) => sized(await describe(step, await readUnchanged(step, owner)))),
+      change(
+        id,
+        options,
+        async (step) => sized(await describe(step, await readUnchanged(step, owner), "check")),
+      ),
     open: (login, options) => change(id, options, async (step) => sized(await open(step, transfer, login))),
     stopWriters: (options) => change(id, options, (step) => stopWriters(step, transfer)),
     close: (options) => change(id, options, (step) => closeSource(step, owner)),
   };
 }
 
-/** Checks that the database can move, and describes it. */
-async function describe({ session }: Step, found: Recorded): Promise<Blueprint> {
+/** Checks that the database can move, and describes it. In a `check`, an import's target reports its other writers. */
+async function describe({ server, session }: Step, found: Recorded, use?: "check"): Promise<Blueprint> {
   if (!found.exists) throw cannotMove("The database is missing. See the resource's conditions.");
-  if (!isCreated(found.key)) {
-    throw cannotMove("The operator did not create the database, so it cannot move it.");
-  }
   await requireSwappable(session, found);
   if (found.database.state !== "Available") {
     throw cannotMove(`The database is in state ${found.database.providerState}. Restore it first.`);
   }
   await refuseRenamed(session, found);
-  const roles = await ownRoles(session, found.key);
-  await requireQuiet(session, found, roles.map(({ name }) => name));
+  const own = (await ownRoles(session, found.key)).map(({ name }) => name);
+  const isImport = !isCreated(found.key);
+  const { lockout } = isImport && use === "check" ? await inspectWriters(session, found, own) : {};
+  if (lockout === undefined) await requireQuiet(session, found, own);
   await requireNoExcess(session, found);
-  return await readBlueprint(session, found, "copy");
+  const blueprint = withOwnerRole(await readBlueprint(session, found, "copy"));
+  if (!isImport) return blueprint;
+  if (lockout !== undefined) return { ...blueprint, lockout: { ...lockout, server: server.label } };
+  // The switch renames the old database, which no session may then be in.
+  return {
+    ...blueprint,
+    notices: [SUPERUSERS, ...await checkSessions(session, found), ...blueprint.notices],
+  };
+}
+
+/** Adds the owner of an import to the roles, which otherwise are only those that the operator created. */
+export function withOwnerRole(blueprint: Blueprint): Blueprint {
+  const { owner, globals } = blueprint;
+  if (globals.roles.some(({ name }) => name === owner)) return blueprint;
+  return { ...blueprint, globals: { ...globals, roles: [{ name: owner, limit: -1 }, ...globals.roles] } };
 }
 
 /** Describes a database. Throws `rejected` if it cannot be dumped. */
@@ -236,17 +260,23 @@ export async function switchOver(step: Step, transfer: TransferRef, address: str
   // Sessions are checked first, because one that has ended has also reported its writes.
   const obstacle = await openWrite(session, found, own, users);
   if (obstacle !== undefined) throw new ProviderError("busy", printable(obstacle, 512), { code: "InUse" });
-  if (await requireNoWriters(session, found, own) !== move.writes) {
+  const { lockout, writes } = await inspectWriters(session, found, own);
+  if (lockout !== undefined) throw cannotMove(lockout.message);
+  if (writes !== move.writes) {
     throw cannotMove(
       "The server's statistics of writes to the database changed during the move, so the copy may be incomplete. " +
         "Ask an administrator to stop whatever wrote to it, and move again.",
     );
   }
+  // Only the loss of its name keeps a superuser's application out.
+  const renaming = isCreated(found.key)
+    ? []
+    : await prepareRename(session, found, siblingPrefix(found.key, "moved") + found.row.now.getTime());
   await closeOld(session, found, {
     ...ledger,
     last: { ...ledger.last, outcome: "committed" },
     move: { to: move.to, stage: "switched", switchedAt: found.row.now.toISOString(), address },
-  });
+  }, renaming);
 }
 
 /** Throws `rejected` if anyone whom the operator does not stop could write. Returns the count of writes so far. */
@@ -258,7 +288,8 @@ async function requireQuiet(
 ): Promise<string> {
   const obstacle = await openWrite(session, found, own, stopped);
   // The advice for a login also ends its sessions, whereas a client whose session alone is ended would reconnect.
-  const writes = await requireNoWriters(session, found, own);
+  const { lockout, writes } = await inspectWriters(session, found, own);
+  if (lockout !== undefined) throw cannotMove(lockout.message);
   if (obstacle !== undefined) throw cannotMove(obstacle);
   return writes;
 }

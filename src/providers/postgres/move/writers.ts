@@ -15,7 +15,7 @@ import { IS_OPERATOR } from "../usernames.ts";
 import { visit, visitorName } from "../users/visit.ts";
 import { MEMBERS } from "../users/writers.ts";
 import { cannotMove } from "./errors.ts";
-import { refuseWriters } from "./lockout.ts";
+import { type Lockout, lockoutOf } from "./lockout.ts";
 
 /** Selects the logins other than $2 that can connect to database $1, and whether they are there with a server-wide privilege. */
 const GUESTS = `SELECT rolname::text AS name, pg_has_role(r.oid, 'pg_write_all_data', 'MEMBER')
@@ -55,15 +55,14 @@ FROM pg_class WHERE relkind IN ('r', 'm') AND NOT relisshared AND (oid >= 16384 
 const AWAIT_STATISTICS = "SELECT pg_sleep(0.6) WHERE current_setting('server_version_num')::int < 150000";
 
 /**
- * Throws `rejected` if a login other than the database's `own` roles could write to it.
- *
- * @returns A value that changes with each write.
+ * Returns the `lockout` if a login other than the database's `own` roles could write to it. `writes` changes with each
+ * write.
  */
-export async function requireNoWriters(
+export async function inspectWriters(
   session: Session,
   found: CatalogEntry,
   own: readonly string[],
-): Promise<string> {
+): Promise<{ lockout: Lockout; writes?: never } | { lockout?: never; writes: string }> {
   const { key, name, owner, row } = found;
   const spared = [...own, visitorName(key)];
   const members = await session.query<Writer>(MEMBERS, [[owner, groupOf(found, "ReadWrite")], own]);
@@ -78,7 +77,7 @@ export async function requireNoWriters(
       ...grantees.map(({ login }) => login),
       ...guests.filter(({ writesAll }) => writesAll).map((guest) => guest.name),
     ]);
-    if (writers.size > 0) throw await refuseWriters(session, found, [...writers].sort(), spared);
+    if (writers.size > 0) return { lockout: await lockoutOf(session, found, [...writers].sort(), spared) };
     if ((await inner.query("SELECT WHERE current_setting('track_counts')::boolean")).length === 0) {
       throw cannotMove(
         "The setting track_counts is off, so a write during the move would go unnoticed. " +
@@ -86,7 +85,7 @@ export async function requireNoWriters(
       );
     }
     await inner.query(AWAIT_STATISTICS);
-    return (await inner.query<{ writes: string }>(WRITES))[0]!.writes;
+    return (await inner.query<{ writes: string }>(WRITES))[0]!;
   });
 }
 

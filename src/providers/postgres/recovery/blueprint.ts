@@ -10,7 +10,7 @@ import { loginName } from "../../sql/names.ts";
 import { checkUsername } from "../../sql/usernames.ts";
 import { GROUPS, isCreated, keyOf } from "../catalog/rows.ts";
 import { type Description, settingsFor } from "../dump/description.ts";
-import type { Blueprint } from "../move/source.ts";
+import { type Blueprint, withOwnerRole } from "../move/source.ts";
 import { cannotRestore } from "../transfer/checks.ts";
 import { Step } from "../transfer/step.ts";
 import { planOf, presentUsers } from "./plan.ts";
@@ -28,14 +28,8 @@ export function blueprintFor(step: Step, transfer: TransferRef, source: Descript
     );
   }
   const base = isOwnBackup(source, key) ? source : withNewRoles(step, plan, source);
-  const { owner, globals } = base;
-  // A backup lists only the roles that the operator created, which excludes the owner of an import.
-  const roles = globals.roles.some(({ name }) => name === owner)
-    ? globals.roles
-    : [{ name: owner, limit: -1 }, ...globals.roles];
   return {
-    ...base,
-    globals: { ...globals, roles },
+    ...withOwnerRole(base),
     record: {
       ...base.record,
       ...presentUsers(key, base.record, plan),

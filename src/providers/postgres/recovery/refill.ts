@@ -6,7 +6,10 @@
  *
  * @module
  */
+import { TAG } from "../../../api/constants.ts";
+import { firstIdOf } from "../../../api/provider_id.ts";
 import type { TemporaryLogin, TransferRef } from "../../provider.ts";
+import { isCreated } from "../catalog/rows.ts";
 import { type LeftData, leftDataOf, siblingPrefix } from "../catalog/siblings.ts";
 import { raiseStamp, STEP } from "../catalog/stamp.ts";
 import type { Description } from "../dump/description.ts";
@@ -34,11 +37,17 @@ interface Refillable extends Recorded {
 }
 
 /** Reads the database that a move left behind. Skips one whose lost server came back: its last writes must not expire. */
-export async function readRefillable({ readAny }: Step): Promise<Refillable | undefined> {
+export async function readRefillable(
+  { readAny }: Step,
+  { recovery }: TransferRef,
+): Promise<Refillable | undefined> {
   const found = await readAny();
   if (!hasRecord(found) || found.record.deleting || found.record.transfers?.move?.hasReturned) {
     return undefined;
   }
+  // Two imports can have the same name.
+  const firstId = recovery?.tags[TAG.firstId];
+  if (firstId !== undefined && firstId !== firstIdOf(found.database)) return undefined;
   const left = leftDataOf(found);
   return left && { ...found, left };
 }
@@ -102,7 +111,8 @@ export async function commitRefill(
     windowSeconds: windowSeconds && windowSeconds + Math.ceil((row.now.getTime() - leftAt) / 1_000),
   };
   const { instance } = incoming;
-  const replaced = [...record.transfers.replaced ?? [], kept];
+  // The operator drops only what this lists, and never an import's original.
+  const replaced = [...record.transfers.replaced ?? [], ...isCreated(key) ? [kept] : []];
   const transfers = {
     ...record.transfers,
     replaced,

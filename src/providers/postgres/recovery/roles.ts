@@ -21,7 +21,8 @@ const MAX_SQL = 540;
 
 const POLICY_RULE = "A role in a policy must exist.";
 
-const EXISTING = `SELECT rolname::text AS name, ${IS_TENANTS_OWN("r.oid")} AS "isTenants"
+/** Selects those of the roles $1 that exist. */
+export const EXISTING = `SELECT rolname::text AS name, ${IS_TENANTS_OWN("r.oid")} AS "isTenants"
   FROM pg_roles r WHERE rolname = ANY($1)`;
 
 /** Selects those of the roles $1 that have the privileges of one of the roles $2. */
@@ -84,7 +85,7 @@ export async function requireRoles(
 }
 
 /** Returns the roles that the source names, except those of tenants and of the operator. */
-function administratorsRoles({ sharing, globals, owner }: Blueprint): string[] {
+export function administratorsRoles({ sharing, globals, owner }: Blueprint): string[] {
   const inside = [...sharing.grants, ...sharing.policies].filter(({ isManaged }) => !isManaged);
   const named = new Set([...inside, ...globals.grants].map(({ role }) => role));
   const own = new Set(["public", owner, ...globals.roles.map(({ name }) => name)]);
@@ -92,7 +93,7 @@ function administratorsRoles({ sharing, globals, owner }: Blueprint): string[] {
 }
 
 /** Quotes a name so that it survives a message and a terminal, which both change control characters. */
-function asciiIdentifier(name: string): string {
+export function asciiIdentifier(name: string): string {
   if (/^[ -~]*$/.test(name)) return identifier(name);
   const escape = (character: string) => `\\+${character.codePointAt(0)!.toString(16).padStart(6, "0")}`;
   return `U&${identifier(name.replace(/[^ -~]|\\/gu, escape))}`;

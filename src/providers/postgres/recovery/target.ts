@@ -26,7 +26,7 @@ export function recoveryTarget(
   return {
     check: (source, options) =>
       change(id, options, async (step) => {
-        const [blueprint, old] = [blueprintFor(step, transfer, source), await readRefillable(step)];
+        const [blueprint, old] = [blueprintFor(step, transfer, source), await readRefillable(step, transfer)];
         await requireRoles(step, blueprint, transfer.recovery?.withoutRoles);
         if (old) return await checkRefill(step, old, transfer, source);
         return await check(step, transfer, await withLostLogins(step, blueprint));
@@ -39,7 +39,7 @@ export function recoveryTarget(
       }),
     prepare: (source, login, options) =>
       change(id, options, async (step) => {
-        const [blueprint, old] = [blueprintFor(step, transfer, source), await readRefillable(step)];
+        const [blueprint, old] = [blueprintFor(step, transfer, source), await readRefillable(step, transfer)];
         await requireRoles(step, blueprint, transfer.recovery?.withoutRoles);
         if (old) return await prepareRefill(step, old, transfer, login, source);
         const { connection } = source;
@@ -53,7 +53,7 @@ export function recoveryTarget(
     commit: (windowSeconds, options) =>
       change(id, options, async (step) => {
         if (await hasCommitted(step, transfer)) return;
-        const old = await readRefillable(step);
+        const old = await readRefillable(step, transfer);
         if (old) return await commitRefill(step, old, transfer, windowSeconds);
         await complete(step, transfer);
         await open(step);

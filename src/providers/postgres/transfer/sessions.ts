@@ -27,7 +27,8 @@ export async function sessionProblem(
   if (logins.length === 0) return undefined;
   const names = listed(logins.map((login) => login.name));
   return {
-    message: `The operator cannot end the sessions of ${names}, so a restore fails while one is open. ` +
+    message:
+      `The operator cannot end the sessions of ${names}, so a restore or an import's move fails while one is open. ` +
       askToRun(`GRANT pg_signal_backend TO ${identifier(row.operator)}`, "on the database's server"),
     isConnected: logins.some(({ connected }) => connected),
   };
