@@ -7,7 +7,7 @@ import { CALL } from "../../support/provider_calls.ts";
 import { fixIn } from "../support/managed.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
-import { newServer, OPERATOR, providerOn, sql } from "./support.ts";
+import { MAJORS, newServer, OPERATOR, providerOn, sql } from "./support.ts";
 import { hold, newTenant, outcome, PASSWORD } from "./tenants.ts";
 
 const DENIED = "42501";
@@ -64,7 +64,7 @@ async function handmake(
   return { id, app, secret, as, admin, addLogin, advice, paste, complete };
 }
 
-for (const major of [14, 18] as const) {
+for (const major of MAJORS) {
   Deno.test(`PostgreSQL ${major}: the advice for an import`, async (t) => {
     await using server = await newServer(major);
     await using provider = providerOn(server.urlOf(OPERATOR));
@@ -129,7 +129,7 @@ for (const major of [14, 18] as const) {
       const definer = "CREATE OR REPLACE FUNCTION whoami() RETURNS name SECURITY DEFINER RETURN current_user";
       await sql(server, `${SCHEMA}; ${definer}; REVOKE ALL ON FUNCTION whoami FROM PUBLIC`, app);
       await admin(`CREATE TABLE hotfix (); CREATE TABLE audit (id serial); GRANT SELECT ON audit TO tools;
-        CREATE VIEW hashes AS TABLE pg_authid; CREATE SCHEMA pooler;
+        CREATE VIEW roles AS TABLE pg_authid; CREATE VIEW hashes AS TABLE roles; CREATE SCHEMA pooler;
         CREATE FUNCTION pooler.lookup() RETURNS int SECURITY DEFINER RETURN 1;
         CREATE FUNCTION pooler.helper() RETURNS int RETURN 1;
         CREATE FUNCTION peek(int) RETURNS int LANGUAGE internal AS 'int4abs';
@@ -164,6 +164,39 @@ for (const major of [14, 18] as const) {
       await admin("GRANT mixed TO analyst");
       await complete();
       await sql(server, "DROP TABLE of_analyst", secret);
+    });
+
+    await t.step("keeps the limits of logins that may create objects", async () => {
+      const { app, secret, admin, addLogin, complete } = await make("limited");
+      const exporter = await addLogin("exporter");
+      await admin(`${SCHEMA}; INSERT INTO orders DEFAULT VALUES; ALTER TABLE orders ENABLE ROW LEVEL SECURITY;
+        GRANT ALL ON ALL TABLES IN SCHEMA public TO limited; SELECT lo_create(99999);
+        GRANT CREATE ON DATABASE limited TO exporter; GRANT SELECT ON parts TO exporter`);
+      await sql(server, "CREATE SCHEMA export CREATE TABLE progress ()", exporter);
+      await complete();
+      assertEquals(await sql(server, "TABLE orders", app), []);
+      assertEquals(await outcome(server, exporter, "DELETE FROM parts"), DENIED);
+      await sql(server, `SELECT lo_get(99999); ${MIGRATION}`, secret);
+    });
+
+    await t.step("keeps the policies that limit the database's owner", async () => {
+      const { app, admin, complete } = await make("filtered", "", "filtered");
+      await admin(
+        `CREATE TABLE t AS SELECT 1; ALTER TABLE t ENABLE ROW LEVEL SECURITY; GRANT ALL ON t TO filtered`,
+      );
+      await complete();
+      assertEquals(await sql(server, "TABLE t", app), []);
+    });
+
+    await t.step("gives nothing for what strangers planted, and names their code", async () => {
+      const { as, admin, addLogin, complete } = await make("planted", "", "planted");
+      await admin("GRANT CREATE ON SCHEMA public TO PUBLIC");
+      const [stranger, tenant] = [await addLogin("stranger"), as((await newTenant(server, provider)).user)];
+      await sql(server, `CREATE TABLE bait (); GRANT ALL ON bait TO ${tenant.user}`, stranger);
+      await sql(server, "CREATE FUNCTION lower(varchar) RETURNS text RETURN ''", tenant);
+      assertStringIncludes(await complete(), tenant.user);
+      assertEquals(await outcome(server, tenant), DENIED);
+      assertEquals(await outcome(server, stranger, "SET ROLE planted"), DENIED);
     });
 
     await t.step("changes nothing if someone took the new role's name, or in another database", async () => {

@@ -18,19 +18,22 @@ interface Guest {
 const MAX_GRANTS = 200;
 
 /**
- * Selects the {@linkcode Guest}s, except the operator's role $1 and the tenants' logins without a grant here. Any
- * guest can make a session, a temporary table, a large object or default privileges of its own, so those prove nothing.
+ * Selects the {@linkcode Guest}s, except the operator's role $1 and the tenants' logins without a grant here.
+ * Any guest can make a session, an object or a grant of its own, so only those of the application's roles $2 are proof.
  */
 const GUESTS = `WITH db AS (SELECT * FROM pg_database WHERE datname = current_database()),
-objects AS (SELECT o.* FROM (${OBJECTS}) o, db WHERE owner = datdba OR NOT ${IS_TENANT("o.owner")}),
+everything AS (${OBJECTS}), objects AS (SELECT * FROM everything WHERE owner < 16384 OR owner = ANY($2::regrole[])),
 shared AS (SELECT class, id FROM objects UNION ALL SELECT tableoid, oid FROM pg_default_acl
   WHERE defaclrole IN (SELECT owner FROM objects UNION SELECT datdba FROM db)),
 users (id) AS MATERIALIZED (SELECT datdba FROM db UNION SELECT grantee FROM db, aclexplode(datacl) WHERE grantee <> 0
-  UNION SELECT refobjid FROM pg_shdepend, db WHERE dbid = db.oid AND (classid, objid) IN (TABLE shared))
+  UNION SELECT refobjid FROM pg_shdepend, db WHERE dbid = db.oid AND (classid, objid) IN (TABLE shared)),
+mentioned (id) AS MATERIALIZED (SELECT DISTINCT refobjid FROM pg_shdepend, db
+  WHERE dbid = db.oid AND (classid, objid) IN (SELECT class, id FROM everything))
 SELECT name, uses FROM (SELECT quote_ident(rolname) AS name, CASE
     WHEN EXISTS (SELECT FROM users WHERE pg_has_role(r.oid, id, 'MEMBER')) THEN 'this'
     WHEN ${IS_CREATED("rolname")} THEN NULL
     WHEN ${IS_TENANT("r.oid")} THEN 'another'
+    WHEN EXISTS (SELECT FROM mentioned WHERE pg_has_role(r.oid, id, 'MEMBER')) THEN 'unknown'
     WHEN rolreplication OR pg_has_role(r.oid, 'pg_read_all_stats', 'MEMBER')
       OR pg_has_role(r.oid, 'pg_read_all_data', 'MEMBER') OR pg_has_role(r.oid, 'pg_write_all_data', 'MEMBER')
       OR r.oid IN (SELECT usesysid FROM pg_stat_activity WHERE datname = current_database())
@@ -42,9 +45,13 @@ SELECT name, uses FROM (SELECT quote_ident(rolname) AS name, CASE
 WHERE uses IS NOT NULL ORDER BY name`;
 
 /** Returns how to close the session's database, if every role can connect to it. */
-export async function closing(inner: Session, { database, operator, isOpen }: Survey): Promise<Remedy[]> {
+export async function closing(
+  inner: Session,
+  { database, operator, isOpen, holders }: Survey,
+): Promise<Remedy[]> {
   if (!isOpen) return [];
-  const guests = await inner.query<Guest>(GUESTS, [operator]);
+  const application = holders.filter(({ isApplication }) => isApplication).map(({ name }) => name);
+  const guests = await inner.query<Guest>(GUESTS, [operator, application]);
   const { unknown, another } = Object.groupBy(guests, ({ uses }) => uses);
   const kept = guests.filter(({ uses }) => uses !== "another").map(({ name }) => name);
   const isComplete = kept.length <= MAX_GRANTS;

@@ -53,6 +53,9 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
       FROM handed, pg_default_acl, aclexplode(defaclacl) WHERE defaclrole = ${target}::regrole AND ${IS_USERS_GROUP}
       AND defaclobjtype::text = CASE type WHEN 'sequence' THEN 'S'
         ELSE '{"TABLE":"r","ROUTINE":"f","SCHEMA":"n"}'::json ->> kind END`,
+    // Changing the owner of each large object could exhaust the server's locks.
+    `SELECT format('GRANT ALL ON LARGE OBJECT %s TO %s', oid, ${target}), 0
+      FROM pg_largeobject_metadata WHERE lomowner IN ${among(givers)}`,
   ].filter(Boolean).join(" UNION ALL ");
   const hasDefaults = givers.some((role) => role.hasDefaultPrivileges);
   return {
@@ -60,7 +63,10 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
       `The Secret's login cannot alter the objects of ${
         named(givers)
       }. The loop gives their schemas, tables, ` +
-      `types and routines to ${owner}, keeps the grants on those, and adds the resource's users. It briefly locks the tables.`,
+      `types and routines to ${owner}, keeps the grants on those, and adds the resource's users. ` +
+      "It shares their large objects, and briefly locks the tables.",
+      givers.some((role) => role.hasPolicies) &&
+      "The Secret's login then bypasses row-level security that is not forced, unlike an entry of spec.users.",
       logins.length > 0 && `${owner} also gets what ${named(logins)} may do with the other objects.`,
       hasDefaults && `Whoever gets access to their new objects also gets it to those of ${owner}.`,
     ],
@@ -87,7 +93,7 @@ function shareLaterObjects(survey: Survey, members: readonly Holder[], owner: st
       `SET role makes new sessions of ${
           named(acting)
         } in this database act as ${owner}, so that it owns their ` +
-        "new tables. Run later migrations in new sessions, and CREATE DATABASE from another database.",
+        "new tables and is their current_user. Run later migrations in new sessions, and CREATE DATABASE from another database.",
     ],
     statements: acting.map(({ name }) =>
       `ALTER ROLE ${name} IN DATABASE ${survey.database} SET role = ${owner}`
@@ -157,13 +163,17 @@ function grantLater(
 }
 
 /** Names the objects that do not go to `owner`. */
-export function keptObjects({ holders }: Survey, owner: string): Remedy {
+export function keptObjects({ holders, strangers }: Survey, owner: string): Remedy {
   const kept = holders.filter(({ name }) => name !== owner).flatMap((role) => role.kept);
   return {
     sentences: [
       kept.length > 0 &&
       `These objects keep their owners: ${named(kept)}. Review each SECURITY DEFINER routine, ` +
-        "because the Secret's login can change what it runs.",
+        "because the Secret's login can change what it runs, and so gain its owner's rights, even a superuser's.",
+      strangers.length > 0 &&
+      `The application could run the functions or views of ${
+        named(strangers)
+      }. Drop any that you do not trust.`,
     ],
   };
 }

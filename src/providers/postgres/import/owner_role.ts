@@ -19,8 +19,8 @@ export interface Owner extends Readonly<Record<"name" | "database" | "operator" 
   readonly owns: boolean;
   /** Whether it has privileges outside the database, apart from `createdb`. */
   readonly shared: boolean;
-  /** Whether one of those privileges is that it owns another database. */
-  readonly ownsAnother: boolean;
+  /** Another database that it owns, or in which it has objects or grants. Any tenant can make such a grant. */
+  readonly elsewhere: string | null;
   readonly createdb: boolean;
   readonly isSuperuser: boolean;
   readonly inherits: boolean;
@@ -39,7 +39,8 @@ const OWNER = `SELECT quote_ident(o.rolname) AS name, quote_ident(d.datname) AS 
     OR EXISTS (SELECT 1 FROM pg_auth_members WHERE member = o.oid)
     OR EXISTS (SELECT 1 FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = o.oid
       AND dbid <> ALL(own) AND (dbid <> 0 OR (classid = 'pg_database'::regclass AND objid <> ALL(own)))) AS shared,
-  EXISTS (SELECT 1 FROM pg_database WHERE datdba = o.oid AND oid <> ALL(own)) AS "ownsAnother",
+  (SELECT min(quote_ident(datname)) FROM pg_database WHERE oid <> ALL(own)
+    AND oid IN (SELECT CASE dbid WHEN 0 THEN objid ELSE dbid END FROM pg_shdepend WHERE refobjid = o.oid)) AS elsewhere,
   o.rolcreatedb AS createdb, o.rolsuper AS "isSuperuser", o.rolinherit AS inherits,
   pg_has_role(o.oid, 'MEMBER WITH ADMIN OPTION') AS granted, to_jsonb(d) @> '{"dathasloginevt": true}' AS "hasLoginTrigger"
 FROM pg_database d, pg_roles o, format('edb_%s_owner', d.datname) usual, LATERAL (SELECT array_agg(oid) AS own
@@ -117,10 +118,10 @@ function adviceFromOutside({ name, record, row }: CatalogEntry, owner: Owner): s
  */
 function changeOwner(owner: Owner, next: Owner | undefined): [Remedy, Remedy] {
   const { database, operator, dedicated } = owner;
-  const because = owner.ownsAnother ? "owns another database, so it " : "";
+  const example = owner.elsewhere === null ? "" : `, for example in ${owner.elsewhere}`;
   const cause = isConfined(owner)
     ? `The operator may not manage database ${database}.`
-    : `The owner role ${owner.name} ${because}has privileges outside database ${database}, which applications would get.`;
+    : `The owner role ${owner.name} has privileges outside database ${database}${example}, which applications would get.`;
   const name = next?.name ?? dedicated;
   const before: Remedy = next === undefined
     ? {

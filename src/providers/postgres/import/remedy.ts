@@ -36,10 +36,14 @@ export function describeRemedies(remedies: readonly Remedy[], database?: string)
     remedies.flatMap((remedy) => remedy[field] ?? []).filter((part) => typeof part === "string");
   const statements = all("statements");
   const queries = all("queries");
-  if (queries.length > 0) statements.push(executing(queries, database!));
+  const sentences = all("sentences");
+  if (queries.length > 0) {
+    statements.push(executing(queries, database!));
+    sentences.push("Whoever runs this must be a superuser, or a member of the objects' old and new owners.");
+  }
   const isAtomic = queries.length > 0 || remedies.some(({ mustSucceed }) => mustSucceed);
   const sql = isAtomic ? block(statements.join("; ")) : statements.join("; ");
-  return [...all("sentences"), askToRun(sql, database && `in database ${database}`)].join(" ");
+  return [...sentences, askToRun(sql, database && `in database ${database}`)].join(" ");
 }
 
 /**
