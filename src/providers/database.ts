@@ -5,7 +5,7 @@
  */
 import type { ConnectionBudget } from "../api/connections.ts";
 import { TAG } from "../api/constants.ts";
-import { firstIdOf, isSameDatabase } from "../api/provider_id.ts";
+import { firstIdOf, isImportId, isSameDatabase } from "../api/provider_id.ts";
 import type { DatabaseAccess } from "./access.ts";
 import type { CompletedMove, TransferOutcome } from "./capabilities/transfers.ts";
 
@@ -210,6 +210,11 @@ export function isLeftBehind({ transfers }: Pick<Database, "transfers">): boolea
 /** Returns whether a database is neither what a move has left behind, nor the unopened target of a move or a recovery. */
 export function isLiveSide(database: Database): boolean {
   return !isLeftBehind(database) && database.copy?.move === undefined;
+}
+
+/** Returns the tags for a move's target. An import needs its first ID, because its name does not identify it. */
+export function tagsAfterMove(old: Pick<Database, "id" | "tags">): Database["tags"] {
+  return isImportId(old.id) ? { ...old.tags, [TAG.firstId]: firstIdOf(old) } : old.tags;
 }
 
 /** Returns the last recovery that the database has come from, if any. */

@@ -237,7 +237,6 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(MOVE, "Move one database");
     await reader.query("DROP TABLE moved");
     await reader.follow(GET_BACK, "A table was dropped", await newest(reader, "Moved"));
-    await reader.follow(MOVE, "Move an imported database");
     await reader.run("kubectl delete edb billing");
     // An earlier step renamed this resource by setting spec.providerId. Remove the field, as that guide advises.
     await reader.run("kubectl patch edb shop -n store --type=merge -p 'spec: {providerId: null}'");
@@ -247,7 +246,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.run(`${(await blockWith(MOVE, "server remove")).trim()} --lost`);
     await reader.assertLeftNoSecret(PASSWORD);
     await server.halt();
-    assertEquals([await reader.query("TABLE moved"), await reader.query("TABLE t", "legacy-new")], [
+    assertEquals([await reader.query("TABLE moved"), await reader.query("TABLE t", "legacy")], [
       "7",
       "restored",
     ]);

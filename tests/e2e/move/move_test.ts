@@ -102,18 +102,6 @@ const REFUSALS: Record<string, (rig: Rig) => Promise<void>> = {
     const [, command] = /"(kubectl .*?)"/.exec(messageOf(refused, "Synced"))!;
     await app.move(`${command!.replace("NAME", "db")} --yes`);
   },
-  async "an import, whose data the advised command brings to a new resource"(rig) {
-    const app = await App.create(rig, { version: "18" });
-    await sql(rig.from, `CREATE ROLE legacy; GRANT legacy TO "${OPERATOR.user}" WITH ADMIN OPTION`);
-    await sql(rig.from, "CREATE DATABASE legacy OWNER legacy");
-    await sql(rig.from, "REVOKE ALL ON DATABASE legacy FROM PUBLIC");
-    await rig.configure(undefined, { adoption: [{ namespace: app.ns.name, providerIds: ["legacy"] }] });
-    await app.ns.provision("legacy", { className: "shared", version: "15", providerId: "legacy" });
-    await app.query("CREATE TABLE old AS SELECT 7 AS n", await app.secret("legacy-connection"));
-    const [, command] = /"(kubectl .*?)"/.exec(await app.failedMove(MOVE.replace(" db ", " legacy ")))!;
-    await succeeds(app.shell(`${command!.replace("NEW", "db")} --yes`));
-    assertEquals(await app.query("TABLE old"), [{ n: 7 }]);
-  },
 };
 
 /** What happens during the copy, and must end the move. */

@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../../src/api/constants.ts";
+import { tagsAfterMove } from "../../../src/providers/database.ts";
 import {
   type CompletedMove,
   type MoveStage,
@@ -46,7 +47,7 @@ export function moveSource(backend: Backend, transfer: TransferRef): Source<Blue
     if (!storage.exists(stored)) throw rejected("The database is missing.");
     const { cloud, ledger } = stored;
     const local = { staging: undefined, move: undefined };
-    return { cloud: { ...cloud }, ledger: ledger && { ...ledger, ...local } };
+    return { cloud: { ...cloud, tags: tagsAfterMove(cloud) }, ledger: ledger && { ...ledger, ...local } };
   };
   return {
     describe: (options) =>
@@ -228,7 +229,7 @@ function open(backend: Backend, id: string, old?: Stored): void {
   if (stored.copy === undefined) return;
   const time = old?.ledger?.move?.switched?.time ?? new Date(backend.world.clock.now()).toISOString();
   arrive(stored, { from: stored.copy.move!.from, time });
-  putIntoService(backend, stored, (old ?? stored).cloud.tags);
+  putIntoService(backend, stored, tagsAfterMove((old ?? stored).cloud));
 }
 
 /** Records that the last request has brought the database here. */

@@ -6,6 +6,7 @@
  */
 import { TAG } from "../../../src/api/constants.ts";
 import { pointName } from "../../../src/api/point_names.ts";
+import { isImportId } from "../../../src/api/provider_id.ts";
 import {
   type CompletedMove,
   type Database,
@@ -166,7 +167,10 @@ export class Storage {
   }
 
   /** Adds what the record says to a database of the cloud. */
-  show(database: Database): Database {
+  show(bare: Database): Database {
+    const database: Database = isImportId(bare.id)
+      ? { ...bare, handmade: true, dropStatement: `DROP ${bare.id};` }
+      : bare;
     const stored = this.find(database.id) ?? this.#forgotten.get(database.id);
     if (stored === undefined) return database;
     const { copy, ledger, staging } = stored;
@@ -207,6 +211,11 @@ export class Storage {
       ...(isUp(database) && departure(move?.stage)),
     };
   }
+}
+
+/** Returns whether two IDs are those of one database. Unlike the operator, a test knows that no name is used twice. */
+export function isOneDatabase(a: string | undefined, b: string | undefined): boolean {
+  return a !== undefined && a.split("/").at(-1) === b?.split("/").at(-1);
 }
 
 /** Returns the restore point that a database is once a move has left it behind. */

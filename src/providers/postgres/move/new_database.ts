@@ -7,10 +7,10 @@
  * @module
  */
 import { randomUUID } from "node:crypto";
-import { TAG } from "../../../api/constants.ts";
-import { firstIdOf, isImportId } from "../../../api/provider_id.ts";
+import { firstIdOf } from "../../../api/provider_id.ts";
 import type { CompletedMove } from "../../capabilities/transfers.ts";
-import { type Database, isLeftBehind, type TemporaryLogin, type TransferRef } from "../../provider.ts";
+import { tagsAfterMove } from "../../database.ts";
+import { isLeftBehind, type TemporaryLogin, type TransferRef } from "../../provider.ts";
 import { enabledIn } from "../../sql/logins.ts";
 import { loginName } from "../../sql/names.ts";
 import { askToRun } from "../../sql/servers.ts";
@@ -134,11 +134,6 @@ function firstRecord(
       settings: { database: settings.wanted.database, owner: recovery ? settings.wanted.owner : {} },
     },
   };
-}
-
-/** Returns the old database's tags. An import also needs its first ID, because its name does not identify it. */
-function tagsAfterMove(old: Pick<Database, "id" | "tags">): Database["tags"] {
-  return isImportId(old.id) ? { ...old.tags, [TAG.firstId]: firstIdOf(old) } : old.tags;
 }
 
 /** Removes what earlier moves have left without any data of value. Throws `rejected` if a name is still taken. */

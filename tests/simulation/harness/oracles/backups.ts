@@ -14,13 +14,12 @@
  * @module
  */
 import { TAG } from "../../../../src/api/constants.ts";
-import { isSameDatabase } from "../../../../src/api/provider_id.ts";
 import type { ExternalDatabaseStatus } from "../../../../src/api/schema.ts";
 import { isOpen } from "../../../../src/api/transfer.ts";
 import { END_MARKER, FILES } from "../../../../src/backups/layout.ts";
 import type { Manifest, Trial } from "../../../../src/backups/manifest.ts";
 import type { Backend } from "../../../support/transfers/backend.ts";
-import { type Data, leftOf } from "../../../support/transfers/storage.ts";
+import { type Data, isOneDatabase, leftOf } from "../../../support/transfers/storage.ts";
 import type { Coverage } from "../coverage.ts";
 
 const parentOf = (key: string) => key.slice(0, key.lastIndexOf("/"));
@@ -222,13 +221,13 @@ export class BackupOracle {
   /** Returns the records of a database, except those that its moves have left behind or not filled. */
   #sidesOf(id: string) {
     return this.backend.storage.all().filter((each) =>
-      isSameDatabase(each.cloud.id, id) && !leftOf(each) && !each.copy
+      isOneDatabase(each.cloud.id, id) && !leftOf(each) && !each.copy
     );
   }
 
   #backupsOf(id: string): string[] {
     return this.backend.bucket.having(FILES.manifest).filter((each) =>
-      isSameDatabase(this.#manifest(each).database.id, id)
+      isOneDatabase(this.#manifest(each).database.id, id)
     );
   }
 

@@ -16,6 +16,7 @@
  */
 import { isPending, summarizeSecret } from "../../../../src/actor/connection_secret/secret.ts";
 import { ANNOTATION, TAG } from "../../../../src/api/constants.ts";
+import { isImportId } from "../../../../src/api/provider_id.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import { isOpen, requestIdOf } from "../../../../src/api/transfer.ts";
 import { parseTransferRequest } from "../../../../src/api/transfer_request.ts";
@@ -199,6 +200,10 @@ export class DataOracle {
   committed(transfer: TransferRef, data: Data | undefined): void {
     const { kind, request, target } = transfer;
     this.coverage?.add("transfers", `${kind} committed`);
+    if (kind === "Move" && isImportId(target)) {
+      const isBack = this.commits.some(({ kind, source }) => kind === "Move" && source.id === target);
+      this.coverage?.add("transfers", isBack ? "import moved back" : "import moved");
+    }
     if (this.#hasCommitted(request)) this.fail("commit-once", `the ${kind} of ${target} committed twice`);
     if (this.#ended.has(request)) {
       this.fail("commit-once", `the ${kind} of ${target} committed after it had ended`);
@@ -240,6 +245,7 @@ export class DataOracle {
 
   /** Checks the operator's request to purge a database at the end of its own window. */
   purging(id: string): void {
+    this.#requireCreated(id);
     const old = this.storage.find(id);
     if (old?.ledger?.move?.stage !== "retired" || !this.storage.exists(old)) return;
     this.coverage?.add("transfers", "old database purged");
@@ -250,6 +256,7 @@ export class DataOracle {
 
   /** Checks the operator's request to drop an old database together with its successor. */
   erasing(old: Stored): void {
+    this.#requireCreated(old.cloud.id);
     this.coverage?.add("transfers", "old database erased");
     const { id, purgeAt = Infinity } = this.#liveSideOf(old)?.cloud ?? {};
     if (id === undefined || purgeAt <= this.world.clock.now()) return;
@@ -289,8 +296,9 @@ export class DataOracle {
     return isLast && isSameName(object, old);
   }
 
-  /** Returns whether a move's old database may outlast its window, because of its successor. */
+  /** Returns whether a move's old database may outlast its window, because of its successor or as an import. */
   mayStay(id: string): boolean {
+    if (this.world.database(id)?.tags[TAG.dropReported] !== undefined) return isImportId(id);
     const old = this.storage.find(id);
     if (old === undefined || leftOf(old) === undefined) return false;
     const live = this.#liveSideOf(old);
@@ -316,6 +324,10 @@ export class DataOracle {
   /** The operator learns of a change from its polls. */
   isNoticed(ageMs: number): boolean {
     return ageMs >= 2 * this.world.plan.pollMs + 70_000;
+  }
+
+  #requireCreated(id: string): void {
+    if (isImportId(id) && this.world.database(id)) this.fail("last-copy", `the import ${id} is dropped`);
   }
 
   #sidesOf(id: string): Stored[] {

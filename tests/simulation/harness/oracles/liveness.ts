@@ -16,11 +16,11 @@ import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api
 import { FILES } from "../../../../src/backups/layout.ts";
 import type { Operator } from "../../../../src/controller/manager.ts";
 import type { SecretOwner } from "../../../../src/controller/secret_informer.ts";
-import { isSameDatabase } from "../../../../src/providers/provider.ts";
 import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
 import { isNew } from "../../../../src/resource/model/resource.ts";
 import { belongsToAnotherCluster } from "../../../support/kube/faults.ts";
 import { isManaged } from "../../../support/kube/secrets.ts";
+import { isOneDatabase } from "../../../support/transfers/storage.ts";
 import { keyOf } from "../plans/plan.ts";
 import { ACCOUNT, OTHER_ACCOUNT } from "./observed.ts";
 import type { PlannedWorld } from "../world/planned_world.ts";
@@ -111,7 +111,7 @@ function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
     source?.metadata.namespace !== metadata.namespace || source.metadata.deletionTimestamp !== undefined ||
     (status?.internal?.copySource?.uid ?? source.metadata.uid) !== source.metadata.uid ||
     (sourceId !== undefined &&
-      !isSameDatabase(status?.internal?.copySource?.providerId ?? sourceId, sourceId))
+      !isOneDatabase(status?.internal?.copySource?.providerId ?? sourceId, sourceId))
   ) return synced === "False/NotAllowed";
   const record = world.cloud.get(sourceId ?? "");
   if (
@@ -474,7 +474,7 @@ function lacksSource(world: PlannedWorld, object: ExternalDatabase): boolean {
 function hasPassword({ kube }: PlannedWorld, { metadata, status }: ExternalDatabase): boolean {
   return kube.secrets.all().filter((secret) => ownerUid(secret) === metadata.uid).map(credentialsOf)
     .some(({ password, providerId = status?.providerId }) =>
-      password !== undefined && (!status?.adopted || isSameDatabase(providerId, status.providerId))
+      password !== undefined && (!status?.adopted || isOneDatabase(providerId, status.providerId))
     );
 }
 
@@ -571,7 +571,7 @@ function isRefused(
   );
   // A server's backup has brought back the database from before a move, and its resource still exists.
   const ownerId = world.store.byUid(tags[TAG.uid] ?? "")?.status?.providerId;
-  const isRevived = ownerId !== id && isSameDatabase(ownerId, id);
+  const isRevived = ownerId !== id && isOneDatabase(ownerId, id);
   if (owned || isRevived || !safety.provenance.isEntitled(object, id)) return true;
   // The namespace may adopt the database. Even so, the operator may refuse if the database could be a copy
   // with the original's tags, unless an administrator has allowed the adoption.

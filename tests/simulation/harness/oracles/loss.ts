@@ -11,14 +11,19 @@
  */
 import { ANNOTATION, TAG } from "../../../../src/api/constants.ts";
 import { backupIdOf } from "../../../../src/api/point_names.ts";
-import { isSameDatabase } from "../../../../src/api/provider_id.ts";
 import { requestIdOf } from "../../../../src/api/transfer.ts";
 import { parseTransferRequest, type TransferRequest } from "../../../../src/api/transfer_request.ts";
 import { FILES } from "../../../../src/backups/layout.ts";
 import type { TransferRef } from "../../../../src/providers/provider.ts";
 import { leftBehindIn } from "../../../support/points.ts";
 import type { Backend } from "../../../support/transfers/backend.ts";
-import { type Data, leftOf, pointIn, type Stored } from "../../../support/transfers/storage.ts";
+import {
+  type Data,
+  isOneDatabase,
+  leftOf,
+  pointIn,
+  type Stored,
+} from "../../../support/transfers/storage.ts";
 import type { Coverage } from "../coverage.ts";
 import { SkipHistory } from "./skips.ts";
 
@@ -96,7 +101,7 @@ export class LossOracle {
   #otherSides(stored: Stored): Stored[] {
     const { storage } = this.backend;
     return storage.all().filter((each) =>
-      each !== stored && isSameDatabase(each.cloud.id, stored.cloud.id) && storage.exists(each) &&
+      each !== stored && isOneDatabase(each.cloud.id, stored.cloud.id) && storage.exists(each) &&
       !leftOf(each) && !each.copy
     );
   }

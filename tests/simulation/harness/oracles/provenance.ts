@@ -77,8 +77,10 @@ export class Provenance {
     this.#markSoleCandidates();
     // Some tests insert a database directly, to imitate one that an earlier operator process created. Such a
     // database has a client token (idempotency key). Treat the resource in its UID tag as its owner.
+    // So does the target of a move, except for an import's, which has a first ID instead.
+    const { clientToken, tags } = this.world.database(id) ?? {};
     if (
-      by === "console" && kind === "create" && sender !== undefined && this.world.database(id)?.clientToken
+      by === "console" && kind === "create" && sender !== undefined && (clientToken || tags?.[TAG.firstId])
     ) {
       history.owners.push(sender);
     }

@@ -4,12 +4,12 @@
  * @module
  */
 import { ANNOTATION } from "../../../../src/api/constants.ts";
-import { isSameDatabase } from "../../../../src/api/provider_id.ts";
 import { type ExternalDatabase, keyText } from "../../../../src/api/schema.ts";
+import { isOneDatabase } from "../../../support/transfers/storage.ts";
 
 /** Returns whether the resource's annotation has this database ID or UID. */
 export function names(object: ExternalDatabase, id: string): boolean {
-  return entriesOf(object).some((entry) => isSameDatabase(entry, id));
+  return entriesOf(object).some((entry) => isOneDatabase(entry, id));
 }
 
 /** What the resources with each name have ever named. A skip can outlast its annotation. */
@@ -23,14 +23,14 @@ export class SkipHistory {
     const source = transfer?.kind === "Restore" && transfer.phase === "Complete"
       ? transfer.source
       : undefined;
-    const isRestored = source?.name === key && !isSameDatabase(source.providerId, providerId);
+    const isRestored = source?.name === key && !isOneDatabase(source.providerId, providerId);
     for (const entry of [...entriesOf(object), ...isRestored ? [source.providerId] : []]) {
       this.#named.set(key, (this.#named.get(key) ?? new Set()).add(entry));
     }
   }
 
   has({ metadata }: ExternalDatabase, id: string): boolean {
-    return [...this.#named.get(keyText(metadata)) ?? []].some((entry) => isSameDatabase(entry, id));
+    return [...this.#named.get(keyText(metadata)) ?? []].some((entry) => isOneDatabase(entry, id));
   }
 
   /** Returns whether the resource may get a new database beside this one. Its UID allows that, but no purge. */

@@ -12,11 +12,11 @@
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import { parseDuration } from "../../../../src/api/duration.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
-import { isSameDatabase } from "../../../../src/providers/provider.ts";
 import type { Effect } from "../../../../src/providers/simulated/ledger.ts";
 import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
 import { shortChecksum } from "../../../../src/util/checksum.ts";
 import type { Change } from "../../../support/kube/store.ts";
+import { isOneDatabase } from "../../../support/transfers/storage.ts";
 import type { Coverage } from "../coverage.ts";
 import type { Mutation } from "../world/gates.ts";
 import type { SimulatedProcess } from "../world/process.ts";
@@ -187,7 +187,7 @@ function isReleased({ metadata }: ExternalDatabase): boolean {
 /** Returns whether the database that a move has left behind may stay, because of its resource's state or policies. */
 function mayNeedOld({ spec, status }: ExternalDatabase, { id }: CloudRecord): boolean {
   const isReady = status?.conditions?.some((each) => each.type === "Ready" && each.status === "True");
-  return isSameDatabase(status?.providerId, id) &&
+  return isOneDatabase(status?.providerId, id) &&
     (!isReady || status?.policies?.deletionPolicy !== "Delete" || spec.deletionProtection === true);
 }
 

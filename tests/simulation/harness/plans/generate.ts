@@ -14,6 +14,7 @@ import { HEALTHY_CLUSTER, type KubeFaults } from "../../../support/kube/faults.t
 import { Rng } from "../random.ts";
 import { drawBackups } from "./backups.ts";
 import { drawDisasters } from "./disasters.ts";
+import { drawImports } from "./imports.ts";
 import { drawLosses } from "./losses.ts";
 import {
   type Action,
@@ -35,7 +36,8 @@ import { drawTransfers } from "./transfers.ts";
 const MINUTE = 60_000;
 
 export function drawPlan(seed: number): Plan {
-  return drawDisasters(drawLosses(drawBackups(drawTransfers(drawUndeletes(drawPlanWithoutUndeletes(seed))))));
+  return [drawUndeletes, drawTransfers, drawBackups, drawLosses, drawDisasters, drawImports]
+    .reduce((plan, draw) => draw(plan), drawPlanWithoutUndeletes(seed));
 }
 
 /** Generates a plan whose provider deletes databases at once, as a cloud does. */

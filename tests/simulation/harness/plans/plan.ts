@@ -115,6 +115,10 @@ export type Action =
   /** Requests a restore from the newest data that a move has left behind. */
   | { readonly do: "restoreMoved"; readonly name: string }
   | { readonly do: "move"; readonly name: string; readonly onlyCheck?: boolean }
+  /** Makes the database in `spec.providerId` by hand, grants it, and creates its resource. */
+  | { readonly do: "import"; readonly name: string; readonly spec: ExternalDatabaseSpec }
+  /** Drops what the moves of a working import have left behind, as an administrator does before a move back. */
+  | { readonly do: "dropOldImport"; readonly name: string }
   | { readonly do: "backUp"; readonly name: string }
   /** Requests a restore from the `nth` listed backup or, with `copy`, creates that resource from it. */
   | { readonly do: "restoreBackup"; readonly name: string; readonly nth: number; readonly copy?: string }

@@ -16,6 +16,7 @@ import {
   withdraw,
 } from "../../../support/transfers/requests.ts";
 import { backUp } from "../../../support/transfers/server_backup.ts";
+import { leftOf } from "../../../support/transfers/storage.ts";
 import {
   type Action,
   type ConsoleChange,
@@ -114,6 +115,12 @@ function act(world: PlannedWorld, action: Action): void {
       const point = leftBehindIn(store.get(key).status)?.at(-1)?.name ?? pointName("Moved", 0);
       return requestTransfer(transfers!, action.name, { kind: "Restore", point });
     }
+    case "import":
+      cloud.insert({ id: action.spec.providerId!, name: key.name, sizeGb: action.spec.sizeGb });
+      world.grant(key.namespace, action.spec.providerId!);
+      return void store.create(key, action.spec);
+    case "dropOldImport":
+      return dropOldImport(world, store.get(key));
     case "backUp":
       return requestTransfer(transfers!, action.name, { kind: "Backup" });
     case "restoreBackup":
@@ -312,6 +319,15 @@ function recover(
 ): void {
   const intent = recoveryOf(transfers!, name);
   if (intent) requestTransfer(transfers!, name, intent, onlyCheck ? { generation: undefined } : {});
+}
+
+function dropOldImport({ cloud, transfers }: PlannedWorld, { status }: ExternalDatabase): void {
+  for (const { providerId = "" } of leftBehindIn(status) ?? []) {
+    const old = transfers!.storage.find(providerId);
+    if (old === undefined || !leftOf(old) || !transfers!.storage.exists(old)) continue;
+    cloud.remove(providerId);
+    transfers!.storage.forget(providerId);
+  }
 }
 
 function loseServer({ store, transfers }: PlannedWorld, name: string): void {
