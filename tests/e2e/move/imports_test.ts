@@ -68,7 +68,6 @@ Deno.test("an imported database", async (t) => {
       await using _reader = await hold(from, as("analyst", "wiki"));
       await sql(to, `CREATE ROLE wiki; GRANT pg_signal_backend TO "${OPERATOR.user}"`);
       const { code, stdout } = await rig.shell(drain);
-      console.log(stdout);
       const scripts = stdout.split(/^(?=-- Run this on )/m).slice(1);
       assertEquals([code, scripts.length], [1, 2], stdout);
       for (const script of scripts) await sql(script.includes(`${address},`) ? from : to, script);
@@ -125,10 +124,12 @@ Deno.test("an imported database", async (t) => {
         }"')`,
         { database: STORE },
       );
-      const statement = await until("the advice", async () => {
+      let statement = "";
+      await until("the advice", async () => {
         const { body } = await request(kube, "GET", "/api/v1/events?fieldSelector=reason=PurgeBlocked");
         const messages: string[] = body.items.map(({ message }: { message: string }) => message);
-        return /\/wiki.*(DROP DATABASE .*;)/.exec(messages.join("\n"))?.[1];
+        statement = /\/wiki.*(DROP DATABASE .*;)/.exec(messages.join("\n"))?.[1] ?? "";
+        return statement !== "";
       });
       await assertRejects(() => sql(to, statement));
       await sql(from, statement);
