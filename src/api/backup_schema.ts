@@ -71,6 +71,8 @@ export const MAX_UNRECOVERED = 50;
 export const MAX_PATHS = 16;
 /** How many clusters it lists. */
 export const MAX_OTHER_CLUSTERS = 20;
+/** How many of the bucket's folders it names. */
+export const MAX_FOLDERS = 200;
 
 /** Schema of a class's `status.backups`. */
 export const classBackupsStatusSchema = z.object({
@@ -88,8 +90,23 @@ export const classBackupsStatusSchema = z.object({
     ),
     paths: z.array(z.string().max(1024)).max(MAX_PATHS).describe("URLs of the folders with its backups."),
     lastBackupAt: time.describe("When its last backup began."),
+    problem: z.string().max(1024).optional().describe(
+      "Set if a server has a record of the database that the operator cannot read, so that it may not be lost.",
+    ),
   })).max(MAX_UNRECOVERED).describe(
-    "The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into a resource with their name, or replaced.",
+    "The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into a resource with their name, replaced or taken over.",
+  ),
+  takenOver: z.array(z.object({
+    cluster: z.string().max(63).describe("ID of the cluster."),
+    count: z.int32().min(1).describe("Number of databases."),
+    names: z.array(z.string().max(317)).max(MAX_UNRECOVERED).describe(
+      "The first of them, as namespace/name.",
+    ),
+  })).max(MAX_OTHER_CLUSTERS).optional().describe(
+    "The clusters outside previousClusters that have the newest data of databases that would otherwise be unrecovered.",
+  ),
+  folders: z.array(z.string().max(63)).max(MAX_FOLDERS).optional().describe(
+    "The folders below the URL that may be a cluster's, except for those in previousClusters. Unset if they are unknown or too many.",
   ),
   otherClusters: z.array(z.object({
     id: z.string().max(63).describe("ID of the cluster."),
@@ -112,10 +129,31 @@ export type ClassBackupsStatus = z.infer<typeof classBackupsStatusSchema>;
 
 /** Schema of a resource's `status.recoveryBlock`. */
 export const recoveryBlockSchema = z.object({
-  clusters: z.array(z.string().max(63)).max(MAX_OTHER_CLUSTERS).describe("IDs of those clusters."),
+  clusters: z.array(z.string().max(63)).max(MAX_OTHER_CLUSTERS).describe(
+    "IDs of the clusters that may have newer data.",
+  ),
   point: z.string().max(63).optional().describe(
     "The restore point that kubectl edb recover uses if --ignore-cluster names them all.",
   ),
+  ends: z.array(z.object({
+    cluster: z.string().max(63).describe("ID of the cluster that wrote it."),
+    point: z.string().max(63).optional().describe("Its restore point, unless that is doubtful."),
+  })).max(MAX_OTHER_CLUSTERS).optional().describe(
+    "Set instead of point at a fork: the end of each timeline. The command uses one if --ignore-cluster also rejects the others.",
+  ),
+});
+
+/** Schema of a resource's `status.latestBackup`. */
+export const latestBackupSchema = z.object({
+  point: z.string().max(63).optional().describe("Name of the backup."),
+  problem: z.string().max(1024).optional().describe("Why a person must name a backup instead."),
+});
+
+/** Schema of a resource's `status.internal.lastBackup`. */
+export const lastBackupSchema = z.object({
+  name: z.string().max(63).describe("Name of its restore point."),
+  time: time.describe("The moment that its data is from."),
+  timeline: z.string().max(63).describe("The database's key in the bucket, and the start of the timeline."),
 });
 
 /** Schema of the kind of a trial. */

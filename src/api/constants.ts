@@ -139,6 +139,8 @@ export const TAG = {
   undeletedFrom: "db.my.domain/undeleted-from",
   /** The ID that an imported database had before its first move or recovery. Its name alone does not identify it. */
   firstId: "db.my.domain/first-id",
+  /** The branch of its history that the database is on, after a recovery or a takeover. See `backups/timeline.ts`. */
+  timeline: "db.my.domain/timeline",
   /** Marks a previous cluster's locked database whose recovery window this cluster has started again. */
   extendedBy: "db.my.domain/extended-by",
   /** Name of the snapshot from which the database was restored. */

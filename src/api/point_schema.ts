@@ -30,6 +30,9 @@ const pointSchema = z.object({
   bytes: z.int().min(0).optional().describe("Size of a backup's compressed dump."),
   requested: z.boolean().optional().describe("True for a backup that a user asked for."),
   empty: z.boolean().optional().describe("True for a backup of an empty database. It gets no trial."),
+  otherTimeline: z.boolean().optional().describe(
+    "True for a backup from another branch of the database's history, such as that of a lost cluster that has returned.",
+  ),
   trial: trialKindSchema.optional(),
   verifiedAt: time.optional().describe("When a trial last loaded the backup."),
   trialFailedAt: time.optional().describe("When the backup's last trial found that it cannot be loaded."),

@@ -92,12 +92,12 @@ function momentOf(copy: ExternalDatabase): string {
  */
 export function suggestedPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
   const candidates = points.some(isBackupWithData) ? points.filter(({ empty }) => !empty) : points;
-  return candidates.find((point) => point.kind !== "Returned" && isRestorable(point));
+  return candidates.find((point) => point.kind !== "Returned" && !point.otherTimeline && isRestorable(point));
 }
 
-/** Returns whether a point is a backup that is not empty. */
-export function isBackupWithData({ kind, empty }: RestorePoint): boolean {
-  return kind === "Backup" && !empty;
+/** Returns whether a point is a backup that is neither empty nor from another timeline. */
+export function isBackupWithData({ kind, empty, otherTimeline }: RestorePoint): boolean {
+  return kind === "Backup" && !empty && !otherTimeline;
 }
 
 /** Returns whether nothing is known to keep a point from being restored now. */

@@ -8,7 +8,13 @@
  * @module
  */
 import * as z from "zod";
-import { diskFullSchema, recoveryBlockSchema, scheduledFailureSchema } from "./backup_schema.ts";
+import {
+  diskFullSchema,
+  lastBackupSchema,
+  latestBackupSchema,
+  recoveryBlockSchema,
+  scheduledFailureSchema,
+} from "./backup_schema.ts";
 import { PASSWORD_LABEL } from "./constants.ts";
 import { restoreFromSchema } from "./copy.ts";
 import { durationSchema, intervalSchema, POLL_INTERVAL } from "./duration_schema.ts";
@@ -288,6 +294,10 @@ const internalStatusSchema = z.object({
   lastBackupAt: z.string().meta({ format: "date-time" }).optional().describe(
     "The time of the last backup, if the class no longer has backups.",
   ),
+  lastBackup: lastBackupSchema.optional().describe(
+    "The last backup of the database's timeline. While the bucket lacks it, no older one is chosen.",
+  ),
+  timeline: z.string().max(256).optional().describe("The database's tag db.my.domain/timeline."),
   recreateCount: z.int32().min(0).optional().describe(
     "Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.",
   ),
@@ -373,7 +383,10 @@ export const statusSchema = z.object({
     "While the resource awaits a recovery, why it has no recoveryPoint, and what to do.",
   ),
   recoveryBlock: recoveryBlockSchema.optional().describe(
-    "Set instead of recoveryPoint if clusters outside the class's previousClusters have used the database since its newest restore point.",
+    "Set instead of recoveryPoint if other clusters may have newer data, or the database's history has forked.",
+  ),
+  latestBackup: latestBackupSchema.optional().describe(
+    "What backup/latest means. Unset if that is the last backup in restorePoints.",
   ),
   providerState: z.string().max(253).optional().describe(
     "State of the database as reported by the provider.",

@@ -38,6 +38,10 @@ export class Catalog {
   isListed = false;
   /** Whether every cluster's folder has been listed to its end. */
   isFullyListed = false;
+  /** The folders that may be a cluster's, except for the previous ones. Unset unless their last list succeeded. */
+  folders: readonly string[] | undefined;
+  /** The clusters' folders whose last list failed, or did not reach the end. */
+  unlistable: readonly string[] = [];
   readonly #trusted: readonly string[];
   #others = { clusters: [] as readonly string[], startTick: ANY_LIST };
   /** By database key. */
@@ -113,19 +117,31 @@ export class Catalog {
     for (const [folder, origin] of [...this.#stale]) if (origin !== "other") await this.#list(folder, signal);
   }
 
-  /** Lists the folders of all other clusters, as far as they fit in memory. */
+  /** Lists the folders of all other clusters, as far as they fit in memory. One that fails does not stop the others. */
   async listOthers(since: Tick, signal: AbortSignal): Promise<void> {
-    const found = await this.#otherClusters(since, signal);
+    const found = await this.#otherClusters(since, signal).catch((error: unknown) => {
+      this.folders = undefined;
+      throw error;
+    });
+    const failures = new Map<string, unknown>();
     const held = this.#listing.below("").map(({ place }) => place.cluster);
     for (const cluster of new Set([...held, ...found])) {
       if (held.includes(cluster) || this.#countHeld("other") < MAX_OBJECTS) {
-        await this.#listCluster(cluster, since, signal);
+        await this.#listCluster(cluster, since, signal).catch((error: unknown) =>
+          failures.set(cluster, error)
+        );
       }
     }
-    for (const [folder, origin] of [...this.#stale]) if (origin === "other") await this.#list(folder, signal);
-    this.isFullyListed = [...this.#trusted, ...found].every((each) =>
-      this.#lists.get(`${each}/`)?.isComplete
-    );
+    for (const [folder, origin] of [...this.#stale]) {
+      const cluster = folder.split("/")[0]!;
+      if (origin !== "other" || failures.has(cluster)) continue;
+      await this.#list(folder, signal).catch((error: unknown) => failures.set(cluster, error));
+    }
+    const partial = [...this.#trusted, ...found].filter((each) => !this.#lists.get(`${each}/`)?.isComplete);
+    this.folders = [this.cluster, ...found];
+    this.unlistable = [...new Set([...partial, ...failures.keys()])];
+    this.isFullyListed = partial.length === 0;
+    if (failures.size > 0) throw [...failures.values()][0];
   }
 
   /** Lists the series of one name. */

@@ -82,6 +82,8 @@ export interface Series extends ObjectKey {
 export interface Folder extends Series {
   readonly id: string;
   readonly folder: string;
+  /** When its dump was written, by the bucket's clock, in milliseconds since the epoch. */
+  readonly writtenAt?: number | undefined;
 }
 
 const KEY =

@@ -8,6 +8,7 @@
 import * as z from "zod";
 import { isObject } from "../util/json.ts";
 import { DISMISSAL, END_MARKER, FILES, type Folder } from "./layout.ts";
+import { timelineOf } from "./timeline.ts";
 
 /** The version in each document. Increase it only for a change that an older operator must not ignore. */
 export const FORMAT = 1;
@@ -146,6 +147,11 @@ export function hasData({ emptyStreak }: Backup): boolean {
 /** Returns whether the operator took a backup without a request. */
 export function wasScheduled({ request }: Backup): boolean {
   return request === undefined;
+}
+
+/** Orders one database's backups by their timeline and then by their data, latest first. */
+export function latestFirst(a: Backup, b: Backup): number {
+  return timelineOf(b.database).start - timelineOf(a.database).start || newestFirst(a, b);
 }
 
 /** Orders backups by their data, newest first. */

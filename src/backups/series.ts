@@ -16,6 +16,7 @@ import {
   newestFirst,
   type Trial,
 } from "./manifest.ts";
+import { latestTimeline, plausibleTime, type Timeline, timelineOf } from "./timeline.ts";
 
 /** Whose folder a series is in: this cluster's, that of one in `previousClusters`, or any other's. */
 export type Origin = "own" | "previous" | "other";
@@ -27,8 +28,12 @@ export interface SeriesContents extends Series {
   readonly reading: "unread" | "outdated" | "read";
   /** When the newest backup began, readable or not, in RFC 3339 format. The list alone tells this. */
   readonly lastBackupAt: string | undefined;
-  /** When its own newest marker was written, readable or not, in milliseconds since the epoch, or 0. */
-  readonly lastMarkerTime: number;
+  /** When the oldest backup began, likewise. */
+  readonly firstBackupAt: string | undefined;
+  /** The latest timeline among its manifests, if any can be read. */
+  readonly timeline: Timeline | undefined;
+  /** Its own markers, readable or not. Times are in milliseconds since the epoch. */
+  readonly markers: readonly { readonly time: number; readonly timeline: Timeline | undefined }[];
   /** Whether the database has a later backup under another name. */
   readonly isRenamed: boolean;
   /** Newest first. With the origin `other`, only the newest is known. */
@@ -42,8 +47,8 @@ export interface SeriesContents extends Series {
   /** Set if the database was purged, or was about to be. */
   readonly ended: EndMarker | undefined;
   /**
-   * The markers of tenants that no longer need the database. Those older than the last trusted backup are
-   * omitted.
+   * The markers of tenants that no longer need the database. Those from before the last trusted backup or its
+   * timeline are omitted.
    */
   readonly dismissals: readonly Dismissal[];
 }
@@ -74,6 +79,16 @@ export function lastRestoreTime(series: readonly SeriesContents[]): number {
   return Math.max(0, ...restores.map(({ time }) => Date.parse(time)));
 }
 
+/** Returns the series with a database's last backup: by timeline where that is known, and otherwise by time. */
+export function latestSeries<T extends Pick<SeriesContents, "timeline" | "lastBackupAt">>(
+  all: readonly T[],
+): T {
+  return all.reduce((a, b) => {
+    const byTimeline = a.timeline && b.timeline ? b.timeline.start - a.timeline.start : 0;
+    return (byTimeline || lastBackupTime(b) - lastBackupTime(a)) > 0 ? b : a;
+  });
+}
+
 /** Describes all the series of one database. */
 export function contentsOf(
   listed: readonly ListedSeries[],
@@ -81,32 +96,47 @@ export function contentsOf(
 ): SeriesContents[] {
   const all = listed.map((series) => {
     const id = newestFolder([...series.objects.values()])?.split("/").at(-1);
-    return { ...series, origin: originOf(series.place.cluster), lastBackupAt: id && timeInBackupId(id) };
+    const timelines = [...series.objects.values()]
+      .flatMap(({ value }) => (value as Partial<Manifest> | undefined)?.database ?? []).map(timelineOf);
+    return {
+      ...series,
+      origin: originOf(series.place.cluster),
+      lastBackupAt: id && timeInBackupId(id),
+      timeline: timelines.length === 0 ? undefined : latestTimeline(timelines),
+    };
   });
   const trusted = all.filter(isTrusted);
   const contents = all.map((series): SeriesContents => {
-    const { place, origin, lastBackupAt } = series;
+    const { place, origin, lastBackupAt, timeline } = series;
     const hasName = (each: ListedSeries) => keyText(each.place) === keyText(place);
     const history = isTrusted(series) ? trusted : all.filter((each) => each.place.cluster === place.cluster);
     // A cluster writes only to its own folder. Its markers and trial results for another cluster's backups
     // are therefore in its own series with the same name.
     const recorders = trusted.filter(hasName);
     const endedElsewhere = valuesOf<EndMarker>(recorders, END_MARKER)
-      .find(({ time }) => Date.parse(time) >= lastBackupTime(series));
+      .filter(({ time }) => Date.parse(time) >= lastBackupTime(series));
     return {
       ...place,
       ...sortFolders(series, isTrusted(series) ? recorders : [series]),
       origin,
       reading: readingOf(series),
       lastBackupAt,
-      lastMarkerTime: lastMarkerTime(series),
-      isRenamed: lastBackupTime(...history) > lastBackupTime(...history.filter(hasName)),
-      ended: valuesOf<EndMarker>([series], END_MARKER)[0] ?? endedElsewhere,
+      timeline,
+      markers: markersOf(series),
+      isRenamed: !hasName(latestSeries([series, ...history])),
+      ended: [...valuesOf<EndMarker>([series], END_MARKER), ...endedElsewhere].find((each) =>
+        covers(each, [series])
+      ),
       dismissals: valuesOf<Dismissal>(recorders, DISMISSAL)
-        .filter(({ time }) => Date.parse(time) >= lastBackupTime(...trusted)),
+        .filter((each) => Date.parse(each.time) >= lastBackupTime(...trusted) && covers(each, trusted)),
     };
   });
   return contents.map((each) => each.origin === "previous" ? withHeirs(each, contents) : each);
+}
+
+/** A marker never ends or dismisses a later timeline than its own. */
+function covers(marker: EndMarker | Dismissal, series: readonly Pick<SeriesContents, "timeline">[]): boolean {
+  return timelineOf(marker).start >= latestTimeline(series.map(({ timeline }) => timeline)).start;
 }
 
 /** Gives each backup of a previous cluster the tags of this cluster's next backup or marker. */
@@ -120,28 +150,33 @@ function withHeirs(previous: SeriesContents, all: readonly SeriesContents[]): Se
   ]).sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
   const backups = previous.backups.map((backup) => {
     // An end marker is never dated before the second in which the last backup began.
-    const heir = own.find(({ time }) => Date.parse(time) >= Date.parse(timeInBackupId(backup.id)));
+    const heir = own.find(({ time }) => Date.parse(time) >= Date.parse(timeInBackupId(backup.id))) ??
+      own.findLast((each) => timelineOf(each).start > timelineOf(backup.database).start);
     return { ...backup, heirTags: heir?.tags };
   });
   return { ...previous, backups };
 }
 
 /** Another cluster can have its own key. The bucket's clock then tells when it wrote a marker. */
-function lastMarkerTime({ place, objects }: ListedSeries): number {
+function markersOf({ place, objects }: ListedSeries): SeriesContents["markers"] {
   const markers = [END_MARKER, DISMISSAL].flatMap((file) => objects.get(`${place.series}/${file}`) ?? []);
-  const times = markers.map(({ value, writtenAt = 0 }) =>
-    value === undefined ? writtenAt : Date.parse((value as EndMarker | Dismissal).time)
-  );
-  return Math.max(0, ...times);
+  return markers.map(({ value, writtenAt }) => {
+    const marker = value as EndMarker | Dismissal | undefined;
+    if (marker === undefined) return { time: writtenAt ?? 0, timeline: undefined };
+    return { time: plausibleTime(marker.time, writtenAt), timeline: timelineOf(marker) };
+  });
 }
 
 /**
  * Returns the objects of a series' newest backup, and its markers. They are enough to determine the
- * database's owner, and whether it was purged.
+ * database's owner, and whether it was purged. The oldest description, which is not read, tells the series' age.
  */
 export function summaryOf<T extends ListedObject>(objects: readonly T[]): T[] {
   const newest = newestFolder(objects);
-  return objects.filter(({ key }) => isMarker(key) || (newest !== undefined && key.startsWith(newest)));
+  const [oldest] = objects.map(({ key }) => key).filter((key) => key.endsWith(FILES.description)).sort();
+  return objects.filter(({ key }) =>
+    isMarker(key) || key === oldest || (newest !== undefined && key.startsWith(newest))
+  );
 }
 
 /** Returns whether a backup's folder has the files of its manifest, in their full size. */
@@ -155,10 +190,11 @@ export function hasFiles(
 
 function newestFolder(objects: readonly ListedObject[]): string | undefined {
   const suffix = `/${FILES.manifest}`;
-  return objects.map(({ key }) => key).filter((key) => key.endsWith(suffix)).sort().at(-1)?.slice(
-    0,
-    -suffix.length,
-  );
+  const folders = objects.filter(({ key }) => key.endsWith(suffix)).map(({ key, writtenAt }) => ({
+    folder: key.slice(0, -suffix.length),
+    time: plausibleTime(timeInBackupId(key.split("/").at(-2)!), writtenAt),
+  }));
+  return folders.sort((a, b) => a.time - b.time || (a.folder < b.folder ? -1 : 1)).at(-1)?.folder;
 }
 
 function readingOf({ objects, wasRead }: ListedSeries): SeriesContents["reading"] {
@@ -177,9 +213,10 @@ function sortFolders({ place, objects }: ListedSeries, recorders: readonly Liste
   );
   const [backups, unreadable, incomplete]: [Backup[], Folder[], Folder[]] = [[], [], []];
   const newer = recorders.flatMap(({ objects }) => [...objects.values().filter(({ isNewer }) => isNewer)]);
-  for (const id of [...ids].sort()) {
-    const folder = { ...place, id, folder: `${place.series}/${id}` };
-    const file = (name: keyof typeof FILES) => objects.get(`${folder.folder}/${FILES[name]}`);
+  const sorted = [...ids].sort();
+  for (const id of sorted) {
+    const file = (name: keyof typeof FILES) => objects.get(`${place.series}/${id}/${FILES[name]}`);
+    const folder = { ...place, id, folder: `${place.series}/${id}`, writtenAt: file("dump")?.writtenAt };
     const entry = file("manifest");
     const manifest = entry?.value as Manifest | undefined;
     if (newer.some((each) => concerns(each, id))) unreadable.push(folder);
@@ -194,7 +231,13 @@ function sortFolders({ place, objects }: ListedSeries, recorders: readonly Liste
       if (!isElsewhere) incomplete.push(folder);
     } else if (!entry.isUnread) unreadable.push(folder);
   }
-  return { backups: backups.sort(newestFirst), unreadable, incomplete, hasNewerFormat: newer.length > 0 };
+  return {
+    backups: backups.sort(newestFirst),
+    unreadable,
+    incomplete,
+    hasNewerFormat: newer.length > 0,
+    firstBackupAt: sorted[0] && timeInBackupId(sorted[0]),
+  };
 }
 
 /** Returns whether a document can say something about the backup with this ID. A marker concerns all earlier ones. */

@@ -50,8 +50,9 @@ function deliver(list: ListResult, runner: ActorRunner, now: number): void {
   const listed = id === undefined ? undefined : list.byId.get(id);
   if (id !== undefined && listed === undefined) {
     const message = parseErrorFor(list, id);
+    const code = list.unreadable.has(id) ? "InvalidResponse" : undefined;
     if (message === undefined) cache.markUnlisted(list.sentAt);
-    else cache.pollFailed({ errorClass: "retryable", message });
+    else cache.pollFailed({ errorClass: "retryable", message, code });
     return runner.resync();
   }
   if (listed) cacheListed(runner, listed.database, listed.sentAt, clonesOf(listed.database.id, found));

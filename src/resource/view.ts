@@ -101,14 +101,16 @@ export interface BackupsView {
   readonly series: readonly SeriesContents[] | undefined;
   /**
    * The series of other databases with the resource's name that were neither purged nor renamed, including
-   * dismissed ones. Series from clusters outside `previousClusters` are included only while the resource has
-   * no database.
+   * dismissed ones and those of unlisted clusters.
    */
   readonly unended?: readonly SeriesContents[];
-  /** What clusters outside `previousClusters` have of the resource's database and of those in `series`, under any name. */
-  readonly elsewhere?: readonly SeriesContents[];
-  /** Whether the folders of those clusters have been listed, so that `elsewhere` is complete. */
+  /** Every series of the resource's database and of those in `series`, in any folder and under any name. */
+  readonly related?: readonly SeriesContents[];
+  /** Whether the folders of unlisted clusters have been read, apart from `unlistableFolders`. */
   readonly otherFolders?: Reading;
+  readonly unlistableFolders?: readonly string[];
+  /** The entries of `previousClusters` that have no backups in the bucket. */
+  readonly missingClusters?: readonly string[];
 }
 
 /** A snapshot of the clock, provider and account. Times are monotonic milliseconds unless noted. */

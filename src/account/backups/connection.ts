@@ -13,6 +13,7 @@ import { isTrusted, type SeriesContents } from "../../backups/series.ts";
 import type { Reading } from "../../resource/view.ts";
 import { backoffMs } from "../../util/backoff.ts";
 import { LONG_AGO } from "../../util/clock.ts";
+import { equal } from "../../util/equal.ts";
 import type { Random } from "../../util/random.ts";
 import { messageOf, sentence } from "../../util/text.ts";
 import { pause } from "../../util/wait.ts";
@@ -62,7 +63,7 @@ export class BucketConnection {
   isDown = false;
   /** Why the folders of other clusters cannot be listed. */
   othersProblem: string | undefined;
-  /** Whether the last round listed those folders to their end. */
+  /** Whether the last round found out which folders those are. */
   otherFolders: Reading = "pending";
   /** Why nothing can be removed. */
   expiryProblem: string | undefined;
@@ -164,8 +165,9 @@ export class BucketConnection {
     if (catalog !== undefined) await this.owner.announcing(() => this.#listOthers(catalog, since));
     const isInformed = catalog !== undefined && await this.#becomesInformed();
     this.#awaited.clear();
-    this.survey = this.#survey(isInformed ? catalog : undefined);
-    if (catalog !== undefined) this.missingClusters = missingClusters(this.options, catalog);
+    this.survey = this.#survey(isInformed ? catalog : undefined, clock.now() - (clock.monotonic() - at));
+    // With the servers known, this cluster's own folder can turn out to have no earlier backups.
+    if (catalog !== undefined && this.#findMissingClusters(catalog)) this.options.resources.resync("all");
     this.checkedAt = at;
     onChecked();
     if (catalog !== undefined && this.#isTested) {
@@ -252,24 +254,39 @@ export class BucketConnection {
     try {
       await catalog.listOthers(since, this.signal);
       this.othersProblem = undefined;
-      this.otherFolders = catalog.isFullyListed ? "read" : "failing";
     } catch (error) {
-      this.otherFolders = "failing";
       this.othersProblem = sentence(messageOf(error));
       this.#warn("Cannot list the backups of other clusters", error);
     }
+    this.otherFolders = catalog.folders === undefined ? "failing" : "read";
+    this.#findMissingClusters(catalog);
+  }
+
+  /** Returns whether they have changed. */
+  #findMissingClusters(catalog: Catalog): boolean {
+    const before = this.missingClusters;
+    this.missingClusters = missingClusters(this.options, catalog);
+    return !equal(before, this.missingClusters);
   }
 
   /** Surveys the bucket. Without a catalog, returns the previous survey, marked as incomplete. */
-  #survey(catalog: Catalog | undefined): Survey {
+  #survey(catalog: Catalog | undefined, listedAt: number): Survey {
     const { settings } = this.owner;
     if (catalog === undefined || settings === undefined) {
-      return { unrecovered: [], unclaimed: [], otherClusters: [], ...this.survey, complete: false };
+      return {
+        unrecovered: [],
+        unclaimed: [],
+        otherClusters: [],
+        takenOver: [],
+        concerns: {},
+        ...this.survey,
+        complete: false,
+      };
     }
     return survey(
       this.options,
       catalog,
-      settings.url,
+      { ...settings, listedAt },
       (series) => this.#require(catalog, series, "summary", series.some(isTrusted) ? "survey" : "others"),
     );
   }

@@ -12,6 +12,7 @@ import { ANY_LIST, type Catalog } from "../../backups/catalog.ts";
 import { databaseKeyOf, DISMISSAL, END_MARKER, type Series, seriesIn } from "../../backups/layout.ts";
 import type { Dismissal } from "../../backups/manifest.ts";
 import { isTrusted, lastBackupTime } from "../../backups/series.ts";
+import { formatTimeline, latestTimeline } from "../../backups/timeline.ts";
 import type { Database } from "../../providers/provider.ts";
 import type { Tenant } from "../../resource/model/tenancy.ts";
 import { whyUnwanted } from "../../resource/queries/backups.ts";
@@ -46,6 +47,10 @@ export interface BucketReport {
   readonly survey: Survey | undefined;
   /** The entries of `previousClusters` that have no backups in the bucket. */
   readonly missingClusters: readonly string[];
+  /** See `Catalog.folders`. */
+  readonly folders: readonly string[] | undefined;
+  /** See `Catalog.unlistable`. */
+  readonly unlistable: readonly string[] | undefined;
 }
 
 /** The backups of one class. */
@@ -116,12 +121,13 @@ export class BackupKeeper {
       newer = [],
       isReading = true,
     } = this.#connection ?? {};
-    const outage = opened?.catalog.isFullyListed ? undefined : problem;
+    const { isListed, isFullyListed, folders, unlistable, bucket } = opened?.catalog ?? {};
+    const outage = isFullyListed ? undefined : problem;
     const databases = [...this.options.resources.own()].filter((each) => whyUnwanted(each) === undefined);
-    const warnings = [limitWarning(this.settings, databases.length), opened?.catalog.bucket.warning()];
+    const warnings = [limitWarning(this.settings, databases.length), bucket?.warning()];
     return {
       url: this.settings.url,
-      isListed: opened?.catalog.isListed === true,
+      isListed: isListed === true,
       isReading,
       problem: problem ?? limitProblem(ownObjects),
       createProblem: isDown ? outage : othersProblem,
@@ -131,6 +137,8 @@ export class BackupKeeper {
       newer: newer.map(({ series }) => series).sort(),
       survey,
       missingClusters,
+      folders,
+      unlistable,
     };
   }
 
@@ -141,12 +149,19 @@ export class BackupKeeper {
   view(object: ExternalDatabase): BackupsView | undefined {
     const { settings } = this;
     if (settings === undefined) return undefined;
-    const { opened, problem, isDown = false, ownObjects = 0, otherFolders = "pending" } = this.#connection ??
+    const {
+      opened,
+      problem,
+      isDown = false,
+      ownObjects = 0,
+      otherFolders = "pending",
+      missingClusters = [],
+    } = this.#connection ??
       {};
     if (!opened?.catalog.isListed) return { settings, problem, series: undefined };
-    const read = opened.reader.view(this.#latest(object), isDown);
+    const read = opened.reader.view(this.#latest(object), isDown, otherFolders);
     if (read !== undefined) {
-      return { settings, problem, limitProblem: limitProblem(ownObjects), otherFolders, ...read };
+      return { settings, problem, limitProblem: limitProblem(ownObjects), missingClusters, ...read };
     }
     // If only writes fail, the queued read can still succeed, so do not report the bucket's problem yet.
     return { settings, problem: isDown ? problem : opened.reader.problemOf(object), series: undefined };
@@ -188,7 +203,15 @@ export class BackupKeeper {
   ): Promise<void> {
     const tags = { [TAG.cluster]: clusterId, [TAG.namespace]: namespace, [TAG.namespaceUid]: namespaceUid };
     await this.#request((catalog) => {
-      const dismissal: Dismissal = { reason, tags, time: this.#markerTime(catalog, series.databaseKey) };
+      const known = catalog.ofDatabase(series.databaseKey).filter(({ timeline }) => timeline !== undefined);
+      // Beside a listed cluster's backups, a person has not decided about an unlisted one's later timeline.
+      const meant = known.some(isTrusted) ? known.filter(isTrusted) : known;
+      const timeline = formatTimeline(latestTimeline(meant.map(({ timeline }) => timeline)));
+      const dismissal: Dismissal = {
+        reason,
+        tags: { ...tags, [TAG.timeline]: timeline },
+        time: this.#markerTime(catalog, series.databaseKey),
+      };
       return catalog.write(`${seriesIn(catalog.cluster, series)}/${DISMISSAL}`, dismissal, signal);
     });
     this.requestSweep();

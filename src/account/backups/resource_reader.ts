@@ -13,7 +13,7 @@ import { isTrusted, isUnended, type SeriesContents } from "../../backups/series.
 import { storedCondition } from "../../resource/conditions/condition.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
 import { isUnanswered, openTransfer } from "../../resource/model/transfer.ts";
-import type { BackupsView } from "../../resource/view.ts";
+import { type BackupsView, type Reading } from "../../resource/view.ts";
 import { compact } from "../../util/checksum.ts";
 import { messageOf, sentence } from "../../util/text.ts";
 import type { AccountResources } from "../resources.ts";
@@ -37,6 +37,8 @@ interface Need {
   loadedSince: Tick;
   failures: number;
   problem?: string | undefined;
+  /** Whether the last read of unlisted clusters' series has failed. */
+  haveOthersFailed?: boolean;
 }
 
 /** The series that concern one resource. */
@@ -66,7 +68,8 @@ export class ResourceReader {
   view(
     object: ExternalDatabase,
     isBucketDown: boolean,
-  ): Pick<BackupsView, "series" | "unended" | "elsewhere"> | undefined {
+    otherFolders: Reading,
+  ): Pick<BackupsView, "series" | "unended" | "related" | "otherFolders" | "unlistableFolders"> | undefined {
     const { uid } = object.metadata;
     const need = this.#needOf(object);
     const { own, earlier, related, all } = this.#seriesOf(object, need);
@@ -82,11 +85,32 @@ export class ResourceReader {
       const hasList = need.loadedSince !== ANY_LIST || (isBucketDown && this.catalog.isFullyListed);
       if (!hasList || all.some(({ reading }) => reading === "outdated")) return undefined;
     }
+    const unread = [...earlier, ...related].filter((each) => !isTrusted(each) && each.reading !== "read");
+    if (unread.length > 0) this.#readOthers(object, need, unread);
+    const failed = need.haveOthersFailed ? unread.map(({ cluster }) => cluster) : [];
     return {
       series: [...own, ...earlier.filter(isTrusted)],
-      unended: earlier.filter(isUnended),
-      elsewhere: related.filter((each) => !isTrusted(each)),
+      unended: earlier.filter((each) => isUnended(each) && each.reading !== "unread"),
+      related,
+      otherFolders: unread.length > 0 && !need.haveOthersFailed ? "pending" : otherFolders,
+      unlistableFolders: [...new Set([...this.catalog.unlistable, ...failed])],
     };
+  }
+
+  /** Queues this apart from the resource's own series, so that another cluster's folder cannot stop its backups. */
+  #readOthers(object: ExternalDatabase, need: Need, series: readonly SeriesContents[]): void {
+    const { uid } = object.metadata;
+    const read = async () => {
+      try {
+        await this.catalog.readSeries(series, "all", this.signal);
+        need.haveOthersFailed = false;
+      } catch (error) {
+        need.haveOthersFailed = true;
+        throw error;
+      }
+    };
+    const lane = storedCondition(object, "Ready")?.status === "True" ? "others" : "waiting";
+    this.queues[lane].add(`${uid}/others`, read, () => this.resources.wake(uid));
   }
 
   /**
@@ -134,13 +158,11 @@ export class ResourceReader {
     const firstId = recordedFirstId(object);
     const ownKeys = firstId === undefined ? [] : [databaseKeyOf(firstId)];
     const own = ownKeys.flatMap((key) => this.catalog.ofDatabase(key)).filter(isTrusted);
-    const earlier = this.catalog.named(object.metadata).filter((each) =>
-      (isNew || isTrusted(each)) && !own.includes(each)
-    );
+    const earlier = this.catalog.named(object.metadata).filter((each) => !ownKeys.includes(each.databaseKey));
     const keys = new Set([...ownKeys, ...earlier.filter(isTrusted).map(({ databaseKey }) => databaseKey)]);
     const related = [...keys].flatMap((key) => this.catalog.ofDatabase(key));
-    // This cluster's series under another name say which tenant has taken an inherited database.
-    const all = new Set([...own, ...earlier, ...related.filter(({ origin }) => origin === "own")]);
+    // A series under another name can have a later timeline, or say which tenant has taken an inherited database.
+    const all = new Set([...related.filter(isTrusted), ...isNew ? earlier : []]);
     return { own, earlier, related, all: [...all] };
   }
 

@@ -4,55 +4,80 @@
  * @module
  */
 import { type ClassBackupsStatus, MAX_PATHS } from "../../api/backup_schema.ts";
+import type { BackupSettings } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
 import { firstIdOf, recordedFirstId, serverOf } from "../../api/provider_id.ts";
 import { type ExternalDatabase, keyText } from "../../api/schema.ts";
 import type { Catalog } from "../../backups/catalog.ts";
 import { databaseKeyOf, END_MARKER, FILES, placeOf, timeInBackupId } from "../../backups/layout.ts";
-import { isTrusted, isUnended, lastBackupTime, type SeriesContents } from "../../backups/series.ts";
+import {
+  isTrusted,
+  isUnended,
+  lastBackupTime,
+  latestSeries,
+  type SeriesContents,
+} from "../../backups/series.ts";
+import { parseTimeline } from "../../backups/timeline.ts";
 import { lastRecovery } from "../../providers/database.ts";
+import { oneLine } from "../../resource/conditions/condition.ts";
+import { pointsIn, unlistedIn } from "../../resource/model/evidence.ts";
+import { predates, reportsLostDatabases } from "../../resource/model/lost_databases.ts";
+import { choosePoint, verdictOf } from "../../resource/model/point_choice.ts";
 import { rfc3339 } from "../../util/clock.ts";
+import { sentence } from "../../util/text.ts";
+import { type Concerns, hasLaterTimeline, isStillWriting } from "./cluster_warnings.ts";
 import { liveDatabases, type SweepOptions } from "./sweep.ts";
 
 /** What the bucket has beyond the backups of existing databases. */
 export interface Survey extends Pick<ClassBackupsStatus, "complete" | "unrecovered" | "otherClusters"> {
   /** The series that never expire, and that no resource is waiting for. */
   readonly unclaimed: readonly SeriesContents[];
+  /** The databases, by `namespace/name`, whose newest data an unlisted cluster has. */
+  readonly takenOver: readonly { readonly cluster: string; readonly name: string }[];
+  readonly concerns: Concerns;
 }
 
 /** Returns whether the summary of these series has been read. If not, queues the read. */
 type Require = (series: readonly SeriesContents[]) => boolean;
 
-/** Surveys a listed bucket. Every server must have been read. */
+/** Surveys a bucket that was listed at `listedAt`, in milliseconds since the epoch. Every server must have been read. */
 export function survey(
-  { scope, inventory, resources }: SweepOptions,
+  options: SweepOptions,
   catalog: Catalog,
-  url: string,
+  { url, intervalMs, listedAt }: BackupSettings & { readonly listedAt: number },
   require: Require,
 ): Survey {
+  const { scope, inventory, resources, clock } = options;
   const live = liveDatabases(inventory);
   const recorded = new Set([...resources.all()].map((each) => databaseKeyOf(recordedFirstId(each) ?? "")));
   const names = new Set([...resources.all()].map(({ metadata }) => keyText(metadata)));
+  const missed = missedSeries(options, catalog);
   const absent = catalog.all.filter((each) =>
-    isTrusted(each) && !live.has(each.databaseKey) && !recorded.has(each.databaseKey)
+    (isTrusted(each) || missed.has(each)) && !live.has(each.databaseKey) && !recorded.has(each.databaseKey)
   );
   const unrecovered: Survey["unrecovered"] = [];
   const unclaimed: SeriesContents[] = [];
+  const takenOver: Survey["takenOver"][number][] = [];
   let complete = true;
-  for (const series of Map.groupBy(absent.sort(byPath), ({ databaseKey }) => databaseKey).values()) {
-    if (!require(series)) {
+  for (const [databaseKey, series] of Map.groupBy(absent.sort(byPath), ({ databaseKey }) => databaseKey)) {
+    const everywhere = catalog.ofDatabase(databaseKey);
+    if (!require(everywhere)) {
       complete = false;
       continue;
     }
-    const newest = newestOf(series);
+    const newest = latestSeries(series);
     if (!isUnended(newest) || !resources.isWatched(newest.namespace)) continue;
     // Backups that cannot be read may be this class's.
     const database = newest.backups[0]?.database;
     if (database !== undefined && database.tags[TAG.className] !== scope.className) continue;
     const withBackups = series.filter(({ lastBackupAt }) => lastBackupAt !== undefined);
     const isDismissed = newest.dismissals.length > 0;
-    if (database !== undefined && (isDismissed || !names.has(keyText(newest)))) {
-      unclaimed.push(...withBackups);
+    const problem = inventory.errorOf(databaseKey);
+    const takers = isDismissed ? [] : takersOf(everywhere, clock.now());
+    takenOver.push(...takers.map((cluster) => ({ cluster, name: keyText(newest) })));
+    if (takers.length > 0) continue;
+    if (database !== undefined && problem === undefined && (isDismissed || !names.has(keyText(newest)))) {
+      unclaimed.push(...withBackups.filter(isTrusted));
     }
     if (isDismissed) continue;
     unrecovered.push({
@@ -61,9 +86,57 @@ export function survey(
       id: database === undefined ? newest.databaseKey : firstIdOf(database),
       paths: withBackups.slice(0, MAX_PATHS).map((each) => `${url}/${each.series}/`),
       lastBackupAt: rfc3339(lastBackupTime(newest)),
+      ...(problem && { problem: oneLine(sentence(problem)) }),
     });
   }
-  return { complete, unrecovered, unclaimed, otherClusters: otherClusters(catalog, require) };
+  // A cluster that has missed two backups in a row has probably stopped.
+  const concerns = concernsOf(options, catalog, listedAt - 2 * intervalMs, require);
+  return {
+    complete,
+    unrecovered,
+    unclaimed,
+    takenOver,
+    concerns,
+    otherClusters: otherClusters(catalog, require),
+  };
+}
+
+/** Returns the series of the databases that only unlisted clusters have backed up, and that a resource has started without. */
+function missedSeries({ resources, inventory }: SweepOptions, catalog: Catalog): Set<SeriesContents> {
+  const isForeign = ({ databaseKey }: SeriesContents) =>
+    !catalog.ofDatabase(databaseKey).some((each) => isTrusted(each) && each.lastBackupAt !== undefined);
+  return new Set(
+    [...resources.own()].filter(reportsLostDatabases).flatMap((object) => {
+      const database = inventory.get(object.status?.providerId ?? "");
+      return catalog.named(object.metadata).filter((each) => predates(each, database) && isForeign(each));
+    }),
+  );
+}
+
+function takersOf(series: readonly SeriesContents[], now: number): string[] {
+  const history = { now, points: pointsIn(series.filter(isTrusted)), unlisted: unlistedIn(series) };
+  const verdict = verdictOf(choosePoint(history));
+  return verdict.outcome === "takenOver" ? verdict.by.map(({ cluster }) => cluster) : [];
+}
+
+/** Returns the clusters that have other timelines of the resources' databases. */
+function concernsOf(
+  { resources }: SweepOptions,
+  catalog: Catalog,
+  since: number,
+  require: Require,
+): Concerns {
+  const [writing, later]: [string[], string[]] = [[], []];
+  for (const object of resources.own()) {
+    const own = parseTimeline(object.status?.internal?.timeline);
+    for (const series of catalog.ofDatabase(databaseKeyOf(recordedFirstId(object) ?? ""))) {
+      if (isStillWriting(series, own, since) && require([series])) writing.push(series.cluster);
+      if (!isTrusted(series) && require([series]) && hasLaterTimeline(series, own)) {
+        later.push(series.cluster);
+      }
+    }
+  }
+  return { writing, later };
 }
 
 /** Returns the entries of `previousClusters` that have written nothing to a listed bucket. */

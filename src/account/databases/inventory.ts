@@ -106,6 +106,11 @@ export class Inventory {
       .filter(({ database }) => database === undefined || isLiveSide(database)).map(({ id }) => id);
   }
 
+  /** Returns why a server's record of the database with this key in the bucket cannot be read, if there is such a record. */
+  errorOf(databaseKey: string): string | undefined {
+    return this.#byKey.get(databaseKey)?.find(({ error }) => error !== undefined)?.error;
+  }
+
   /** Returns the databases of the namespace's other resources that one of these Secrets leads to, or last did. */
   servedBy({ namespace, uid }: ObjectMeta, secrets: readonly string[]): readonly InventoryEntry[] {
     return secrets.flatMap((name) => this.#byKey.get(secretKey(namespace, shortChecksum(name))) ?? [])

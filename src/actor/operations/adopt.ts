@@ -24,13 +24,14 @@ import { requestedId } from "../../resource/model/spec.ts";
 import { lostByTag, undeletedFromTag } from "../../resource/model/tenancy.ts";
 import { adoptionTarget } from "../../resource/queries/discovery.ts";
 import { skippedTagOf } from "../../resource/queries/skips.ts";
+import { takeoverTimeline } from "../../resource/queries/timeline_records.ts";
 import { canUndelete, undeleteTarget } from "../../resource/queries/undelete.ts";
 import { classLimit } from "../../resource/queries/suspension.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import { supportsUndelete, type View } from "../../resource/view.ts";
 import { quote } from "../../util/text.ts";
 import { hasWorkingSecret } from "../connection_secret/password.ts";
-import { type OperationRun } from "../env.ts";
+import type { OperationRun } from "../env.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
 import { precondition } from "../preconditions.ts";
 import { readById, storeRead } from "../requests.ts";
@@ -247,6 +248,7 @@ export function ownerTags(
     ...lostByTag(before, env.clusterId(), inherited),
     // Other providers have no backups, and can limit the number of tags.
     ...(supportsUndelete(ctx.view) && undeletedFromTag(before, namespaceUid, returns)),
+    ...(inherited && ctx.view.provider?.hasTransfers && { [TAG.timeline]: takeoverTimeline(ctx, database) }),
     [TAG.original]: originalTag(database),
     [TAG.retained]: null,
     ...(skipped && { [TAG.skipped]: skipped }),

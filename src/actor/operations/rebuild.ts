@@ -9,7 +9,7 @@ import { originalTag } from "../../resource/model/ownership.ts";
 import { isAdopted } from "../../resource/model/policies.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import { quote } from "../../util/text.ts";
-import { type OperationRun } from "../env.ts";
+import type { OperationRun } from "../env.ts";
 import { guardedMutation } from "../guarded_mutation.ts";
 import { precondition } from "../preconditions.ts";
 import { readRecorded } from "../requests.ts";
@@ -32,6 +32,7 @@ export function rebuildRecord(run: OperationRun): Promise<void> {
       ...createRequestOf(object, env.clusterId(), namespace.uid, true).tags,
       [TAG.original]: originalTag(database),
       [TAG.firstId]: object.status?.internal?.firstProviderId ?? null,
+      [TAG.timeline]: object.status?.internal?.timeline ?? null,
       [TAG.adopted]: isAdopted(object) ? object.metadata.uid : null,
     };
     await mutation.tag("adopt", database, tags, undefined, { sameTenant: true });

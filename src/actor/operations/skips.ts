@@ -44,8 +44,8 @@ export function recordSkips(run: OperationRun): Promise<void> {
 }
 
 /**
- * Records the skips of other clusters' backups in the bucket. Call it before creating the database, because a
- * resource that has a database no longer sees those backups.
+ * Records the skips of other clusters' backups in the bucket. Call it before creating the database, so that the
+ * class does not report those backups meanwhile.
  */
 export async function recordForeignSkips(
   { env, stores, signal }: OperationRun,

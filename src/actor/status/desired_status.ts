@@ -21,7 +21,7 @@ import { backedUp } from "../../resource/conditions/backups.ts";
 import { type ConditionValue, oneLine, unknown } from "../../resource/conditions/condition.ts";
 import { isOnlyBackingUp, progressOf } from "../../resource/conditions/progress.ts";
 import { isSameMessage } from "../../resource/conditions/provider_messages.ts";
-import { recoveryOffer } from "../../resource/conditions/recovery_advice.ts";
+import { latestBackupStatus, recoveryOffer } from "../../resource/conditions/recovery_advice.ts";
 import { type Context, forSecret } from "../../resource/context.ts";
 import { UNRESOLVED_CLASS } from "../../resource/model/class.ts";
 import { connectionsStatus } from "../../resource/model/connections.ts";
@@ -38,6 +38,7 @@ import { bindingStatus } from "../../resource/queries/connection_secret.ts";
 import { isReadDue, mayBeShown, presentDatabase } from "../../resource/queries/observation.ts";
 import { newestData } from "../../resource/queries/recovery_point.ts";
 import { leftBehindStatus } from "../../resource/queries/restore_points.ts";
+import { lastBackupStatus } from "../../resource/queries/timeline_records.ts";
 import { supportsUndelete } from "../../resource/view.ts";
 import { CONDITION_TYPES, type ConditionType } from "../../resource/vocabulary.ts";
 import { equal } from "../../util/equal.ts";
@@ -157,6 +158,8 @@ function followDatabase(status: Draft, { object, log }: Context, database: Datab
     if (internal.resourceUid !== undefined) internal.resourceUid = object.metadata.uid;
     if (database.identifier !== undefined) status.identifier ??= database.identifier;
     Object.assign(internal, earlierIds(object, database));
+    if (TAG.timeline in database.tags) internal.timeline = database.tags[TAG.timeline];
+    else drop(internal, "timeline");
     if (TAG.skipped in database.tags) {
       internal.skipped = skipRecord([], database.tags[TAG.skipped], internal.skipped);
     }
@@ -253,6 +256,11 @@ function setRestorePoints(status: Draft, ctx: Context): void {
     : undefined;
   if (unlisted !== undefined) status.internal.lastBackupAt = unlisted;
   else drop(status.internal, "lastBackupAt");
+  const [last, latest] = [lastBackupStatus(ctx), latestBackupStatus(ctx, backups.at(-1)?.name)];
+  if (last !== undefined) status.internal.lastBackup = last;
+  else drop(status.internal, "lastBackup");
+  if (latest !== undefined) status.latestBackup = latest;
+  else drop(status, "latestBackup");
   const newest = newestData(ctx);
   if (newest !== undefined || offersRecovery(ctx.object)) Object.assign(status, recoveryOffer(ctx, newest));
 }

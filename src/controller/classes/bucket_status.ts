@@ -3,11 +3,17 @@
  *
  * @module
  */
+import { clusterWarnings } from "../../account/backups/cluster_warnings.ts";
 import type { BucketReport } from "../../account/backups/keeper.ts";
-import { type ClassBackupsStatus, MAX_OTHER_CLUSTERS, MAX_UNRECOVERED } from "../../api/backup_schema.ts";
+import {
+  type ClassBackupsStatus,
+  MAX_FOLDERS,
+  MAX_OTHER_CLUSTERS,
+  MAX_UNRECOVERED,
+} from "../../api/backup_schema.ts";
 import { PATHS_SHOWN, removalCommand } from "../../api/backups.ts";
 import type { Condition } from "../../api/schema.ts";
-import { normalize } from "../../resource/conditions/condition.ts";
+import { normalize, oneLine } from "../../resource/conditions/condition.ts";
 
 type Verdict = Pick<Condition, "status" | "reason" | "message">;
 
@@ -70,7 +76,16 @@ export function knowsLess(bucket: BucketReport, stored: Verdict): boolean {
 }
 
 /** Returns `status.backups`, once the bucket has responded or failed. */
-export function backupsStatusOf({ survey, missingClusters }: BucketReport): ClassBackupsStatus | undefined {
+export function backupsStatusOf(
+  { survey, missingClusters, folders }: BucketReport,
+): ClassBackupsStatus | undefined {
+  const takenOver = [...Map.groupBy(survey?.takenOver ?? [], ({ cluster }) => cluster)].map((
+    [cluster, all],
+  ) => ({
+    cluster,
+    count: all.length,
+    names: all.slice(0, MAX_UNRECOVERED).map(({ name }) => name),
+  }));
   return survey && {
     complete: survey.complete,
     unrecoveredCount: survey.unrecovered.length,
@@ -78,7 +93,18 @@ export function backupsStatusOf({ survey, missingClusters }: BucketReport): Clas
     otherClusters: survey.otherClusters.toSorted((a, b) => b.lastBackupAt.localeCompare(a.lastBackupAt))
       .slice(0, MAX_OTHER_CLUSTERS),
     ...(missingClusters.length > 0 && { missingClusters: [...missingClusters] }),
+    ...(takenOver.length > 0 && { takenOver: takenOver.slice(0, MAX_OTHER_CLUSTERS) }),
+    ...(folders && folders.length <= MAX_FOLDERS && { folders: folders.toSorted() }),
   };
+}
+
+/** Returns what would hold back a recovery. Do not `normalize` these, which would remove the clusters' IDs. */
+export function recoveryWarnings(
+  { survey, missingClusters: missing, unlistable = [] }: BucketReport,
+): string[] {
+  const unreadRecords = survey?.unrecovered.flatMap(({ problem }) => problem ?? []) ?? [];
+  return [...clusterWarnings({ ...survey?.concerns, missing, unlistable }), ...unreadRecords.slice(0, 1)]
+    .map((each) => oneLine(each));
 }
 
 function somePaths(paths: readonly string[]): string {

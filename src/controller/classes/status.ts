@@ -15,7 +15,13 @@ import type { ServerView } from "../../resource/view.ts";
 import { normalize } from "../../resource/conditions/condition.ts";
 import { type ProviderFailure, readFailureReason } from "../../resource/conditions/provider_failure.ts";
 import { sentence } from "../../util/text.ts";
-import { backupsReady, backupsStatusOf, blockedCreates, knowsLess } from "./bucket_status.ts";
+import {
+  backupsReady,
+  backupsStatusOf,
+  blockedCreates,
+  knowsLess,
+  recoveryWarnings,
+} from "./bucket_status.ts";
 
 /** The state from which a class's status is computed. */
 export interface ClassState {
@@ -180,11 +186,12 @@ function configured({ warnings: ofProvider, bucket, droppedFields = [] }: ClassS
   if (droppedFields.length > 0) {
     return [{ type, status: "False", reason: "CrdOutdated", message: outdatedCrdMessage(droppedFields) }];
   }
-  const warnings = bucket?.warnings.length ? [...ofProvider ?? [], ...bucket.warnings] : ofProvider;
-  if (warnings === undefined) return [];
+  const ofBucket = bucket ? [...bucket.warnings.map(normalize), ...recoveryWarnings(bucket)] : [];
+  if (ofProvider === undefined && ofBucket.length === 0) return [];
+  const warnings = [...ofProvider?.map(normalize) ?? [], ...ofBucket];
   return warnings.length === 0
     ? [{ type, status: "True", reason: "Configured", message: "The provider has no warnings" }]
-    : [{ type, status: "False", reason: "Warning", message: warnings.map(normalize).join(" ") }];
+    : [{ type, status: "False", reason: "Warning", message: warnings.join(" ") }];
 }
 
 /** Returns the conditions that the state alone decides, starting with Accepted and Ready. */
@@ -196,7 +203,8 @@ export function classConditions(state: ClassState): ConditionFields[] {
 /** Returns a fingerprint of the desired status that ignores volatile details such as request IDs. */
 export function statusFingerprint(state: ClassState): string {
   const shown = [...classConditions(state), state.account?.name, serversOf(state, []), state.observedSecret];
-  const bucket = state.bucket && [backupsStatusOf(state.bucket), state.bucket.isReading];
+  const bucket = state.bucket &&
+    [backupsStatusOf(state.bucket), state.bucket.isReading, recoveryWarnings(state.bucket)];
   return withoutVarying(JSON.stringify(shown)) + JSON.stringify([state.handledReconcile, bucket]);
 }
 

@@ -11,7 +11,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { messageOf } from "../../util/text.ts";
 import { refreshClass } from "../admin/refresh.ts";
 import type { Invocation } from "../invocation.ts";
-import { bucketNotes, missingClusters } from "../recover/bucket.ts";
+import { bucketNotes, requireKnownClusters } from "../recover/bucket.ts";
 import { printPlan } from "../recover/plan.ts";
 import { type Attempts, isSettled, printSummary } from "../recover/summary.ts";
 import { awaitSurvey, chosenPoint, type Survey } from "../recover/survey.ts";
@@ -29,7 +29,9 @@ const REQUESTS_PER_SERVER = 5;
 /** Returns the exit code, which is 0 only if all of the class's databases are back. */
 export async function recover(invocation: Invocation): Promise<number> {
   requireUsable(await invocation.kubectl.databaseClass(invocation.name));
-  const { status: { servers = [] } = {} } = await refreshClass(invocation);
+  const refreshed = await refreshClass(invocation);
+  requireKnownClusters(invocation, refreshed);
+  const { servers = [] } = refreshed.status ?? {};
   const width = REQUESTS_PER_SERVER * Math.max(1, servers.length);
   const attempts: Attempts = { planned: new Map(), failures: new Map() };
   const isNew = (resource: ExternalDatabase) => isLost(resource) && !attempts.planned.has(nameOf(resource));
@@ -46,12 +48,6 @@ export async function recover(invocation: Invocation): Promise<number> {
   let survey = await awaitSurvey(invocation, mayGoOn);
   for (const line of bucketNotes(survey)) invocation.print(line);
   while (startable(survey).length > 0) {
-    const missing = missingClusters(invocation, survey);
-    // The newest backups may be where the operator does not look, so it must not load older ones.
-    if (missing.length > 0) {
-      for (const line of [...missing, "Until then, no recovery starts."]) invocation.print(line);
-      return 1;
-    }
     const planned = startable(survey);
     printPlan(invocation, survey.resources.filter(isNew));
     for (const each of planned) attempts.planned.set(nameOf(each), each);

@@ -5,6 +5,7 @@
  */
 import type { ClassBackupsStatus } from "../../api/backup_schema.ts";
 import { removalCommand } from "../../api/backups.ts";
+import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { formatQuantity } from "../../api/quantity.ts";
 import { skipCommand } from "../../api/skip_request.ts";
 import { currentCondition, isLost, nameOf } from "../cluster/resource.ts";
@@ -17,11 +18,49 @@ export function isBucketChecked({ spec, status }: Survey): boolean {
   return spec.backups === undefined || status.backups?.complete === true;
 }
 
+/** Throws if `--ignore-cluster` has an ID that neither the class nor its bucket has. */
+export function requireKnownClusters(
+  { ignoredClusters }: Invocation,
+  { spec, status }: ExternalDatabaseClass,
+): void {
+  const folders = spec.backups === undefined ? [] : status?.backups?.folders;
+  if (folders === undefined) return;
+  const known = [...new Set([...spec.recovery?.previousClusters ?? [], ...folders])];
+  const unknown = ignoredClusters.find((id) => !known.includes(id));
+  if (unknown === undefined) return;
+  const ids = known.join(", ") || "none";
+  throw new Error(
+    `Neither the class nor its bucket has the cluster ${unknown} in --ignore-cluster. Known IDs: ${ids}`,
+  );
+}
+
+/** Returns lines about the databases whose newest data an unlisted cluster has, unless that is ignored. */
+export function takenOver({ ignoredClusters }: Invocation, { status }: Survey): string[] {
+  const clusters = status.backups?.takenOver?.filter(({ cluster }) => !ignoredClusters.includes(cluster)) ??
+    [];
+  return clusters.flatMap(({ cluster, count, names }) => {
+    const more = count > names.length ? ` and ${count - names.length} more` : "";
+    return [
+      `The cluster "${cluster}" has taken over ${names.join(", ")}${more}, and has the newest data.`,
+      `  Recover there. To leave that to it, add --ignore-cluster=${cluster} here.`,
+      "  Only if that cluster is lost, add its ID to the class's spec.recovery.previousClusters instead.",
+    ];
+  });
+}
+
 /** Returns lines about the clusters in `previousClusters` whose backups cannot be found, unless they are ignored. */
 export function missingClusters(
   { ignoredClusters }: Invocation,
-  { spec, status }: Survey,
+  { spec, status, resources }: Survey,
 ): string[] {
+  // If this cluster backs up databases that it has inherited, going back to the old URL would hide their newest data.
+  const hasMovedOn = spec.backups !== undefined &&
+    resources.some(({ status }) =>
+      status?.internal?.timeline !== undefined && status.restorePoints?.some(({ kind }) => kind === "Backup")
+    );
+  const fix = hasMovedOn
+    ? "Copy its folder here. If nobody needs its backups, remove its ID from spec.recovery.previousClusters instead."
+    : "Set spec.backups.url to the URL that the cluster used, check the ID, and repeat the command.";
   const missing = spec.backups === undefined
     ? spec.recovery?.previousClusters
     : status.backups?.missingClusters;
@@ -29,7 +68,7 @@ export function missingClusters(
     spec.backups === undefined
       ? `The class lists the previous cluster ${id}, but has no spec.backups.`
       : `The class lists the previous cluster ${id}, but ${spec.backups.url} has none of its backups.`,
-    "  Set spec.backups.url to the URL that the cluster used, check the ID, and repeat the command.",
+    `  ${fix}`,
     `  Only if that cluster took no backups, add --ignore-cluster=${id}.`,
   ]);
 }
@@ -57,7 +96,8 @@ function unrecoveredLines(
   { resources, all }: Survey,
   database: ClassBackupsStatus["unrecovered"][number],
 ): string[] {
-  const { namespace, name, id, lastBackupAt, paths } = database;
+  const { namespace, name, id, lastBackupAt, paths, problem } = database;
+  if (problem !== undefined) return [`${namespace}/${name} cannot be checked. ${problem}`];
   const resource = all.find((each) => nameOf(each) === `${namespace}/${name}`);
   const heading =
     `${namespace}/${name} (${id}) exists only in the bucket. Its last backup is from ${lastBackupAt}.`;

@@ -25,8 +25,10 @@ export function printPlan(invocation: Invocation, lost: readonly ExternalDatabas
     print(`${nameOf(each)} has only empty backups, so its database will be empty.`);
   }
   const passedOver = lost.filter((each) => offeredPoint(invocation, each) !== undefined)
-    .flatMap(({ status }) => status?.recoveryBlock?.clusters ?? []);
-  for (const id of new Set(passedOver)) print(`This passes over the later data of the cluster ${id}.`);
+    .flatMap(({ status }) => status?.recoveryBlock ?? [])
+    .flatMap(({ clusters, ends = [] }) => [...clusters, ...ends.map(({ cluster }) => cluster)])
+    .filter((id) => invocation.ignoredClusters.includes(id));
+  for (const id of new Set(passedOver)) print(`This passes over any later data of the cluster ${id}.`);
   print("Each database loses the writes since its restore point. Make sure that the lost server stays off.");
 }
 

@@ -13,7 +13,7 @@ import { currentCondition, isLost, nameOf, problemOf, unreadiness } from "../clu
 import { outageOf } from "../cluster/transfer_status.ts";
 import type { Invocation } from "../invocation.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
-import { bucketProblems, isBucketChecked, missingClusters } from "./bucket.ts";
+import { bucketProblems, isBucketChecked, missingClusters, takenOver } from "./bucket.ts";
 import { hasOnlyEmptyBackups } from "./plan.ts";
 import type { Survey } from "./survey.ts";
 
@@ -60,6 +60,7 @@ export function printSummary(
   const problems = [
     ...missingClusters(invocation, survey),
     ...remainingResources(survey, failures),
+    ...takenOver(invocation, survey),
     ...bucketProblems(survey),
     ...unreachableServers(survey.status).map(({ address }) => {
       const remove = kubectlCommand(invocation, `edb server remove ${className} ${address} --lost`);
@@ -99,8 +100,15 @@ function otherWays(
   all: Survey["resources"],
   failure: string | undefined,
 ): string[] {
-  const { transfer } = resource.status ?? {};
+  const { transfer, recoveryProblem, recoveryBlock } = resource.status ?? {};
   const lines = [];
+  // A condition cuts a long message.
+  if (recoveryBlock && recoveryProblem && !problemOf(resource)?.includes(recoveryProblem)) {
+    lines.push(recoveryProblem);
+  }
+  if (recoveryBlock?.ends) {
+    lines.push("To reject one cluster's end for all databases, add --ignore-cluster with its ID.");
+  }
   if (failure !== undefined && transfer?.phase === "Failed" && transfer.source.backup !== undefined) {
     lines.push(`The backup was not loaded. ${UNLOADABLE_ADVICE}`);
   }
@@ -108,7 +116,8 @@ function otherWays(
   const points = restorePointsOf(resource, all).filter(({ intent, unready }) =>
     intent.kind === "Restore" && !unready
   );
-  const names = points.slice(0, POINTS_SHOWN).map(({ name, empty, trialFailedAt }) => {
+  const names = points.slice(0, POINTS_SHOWN).map(({ name, empty, trialFailedAt, otherTimeline }) => {
+    if (otherTimeline) return `${name} (other timeline)`;
     if (trialFailedAt !== undefined) return `${name} (trial failed)`;
     return empty ? `${name} (empty)` : name;
   });

@@ -38,8 +38,13 @@ export function choiceTable(points: readonly RestorePoint[], now: number): strin
   );
 }
 
-function kindCell({ kind, unready, requested, isOfEarlierDatabase }: RestorePoint): string {
-  const remark = [unready, isOfEarlierDatabase && "earlier database", requested && "requested"].find(
+function kindCell({ kind, unready, requested, isOfEarlierDatabase, otherTimeline }: RestorePoint): string {
+  const remark = [
+    unready,
+    otherTimeline && "other timeline",
+    isOfEarlierDatabase && "earlier database",
+    requested && "requested",
+  ].find(
     Boolean,
   );
   return remark ? `${kind} (${remark})` : kind;

@@ -30,7 +30,8 @@ export function chooseBackup(
   const { name, clock, warn } = invocation;
   const points = restorePointsOf(database, []);
   const isLatest = from === LATEST_BACKUP;
-  const point = points.find((each) => isLatest ? each.kind === "Backup" : each.name === from);
+  const wanted = isLatest ? latestBackupOf(database) : from;
+  const point = points.find((each) => each.name === wanted);
   if (point?.kind === "Backup") {
     const { bytes = 0, empty, trialFailedAt } = point;
     if (empty) {
@@ -48,7 +49,8 @@ export function chooseBackup(
       warn(`A trial could not load ${point.name} at ${trialFailedAt}.`);
     }
     if (point.isOfEarlierDatabase) warn(`${point.name} is from an earlier database named ${name}.`);
-    const earlier = points.find((each) => each.isOfEarlierDatabase);
+    if (point.otherTimeline) warn(`${point.name} is from another branch of the database's history.`);
+    const earlier = points.find((each) => each.isOfEarlierDatabase && !each.otherTimeline);
     if (isLatest && earlier !== undefined && earlier !== point) {
       warn(
         `${point.name} is from after ${name} got a new database. For the earlier data, use --from=${earlier.name}.`,
@@ -58,5 +60,15 @@ export function chooseBackup(
     return { name: point.name, description: `${point.name} (${age} old, ${formatQuantity(bytes)})` };
   }
   // The status lists only the latest backups, so the operator may have this one all the same.
-  return BACKUP_ID.test(backupIdOf(from) ?? "") ? { name: from, description: from } : undefined;
+  const isBackup = wanted !== undefined && BACKUP_ID.test(backupIdOf(wanted) ?? "");
+  return isBackup ? { name: wanted, description: wanted } : undefined;
+}
+
+/** Returns the name of the backup that `backup/latest` means. Throws if the operator leaves the choice to a person. */
+function latestBackupOf({ status }: ExternalDatabase): string | undefined {
+  const { point, problem } = status?.latestBackup ?? {};
+  if (problem !== undefined) {
+    throw new Error(`Name a backup in --from instead of ${LATEST_BACKUP}. ${problem}`);
+  }
+  return point ?? status?.restorePoints?.findLast(({ kind }) => kind === "Backup")?.name;
 }

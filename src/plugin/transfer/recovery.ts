@@ -72,8 +72,12 @@ export function offeredPoint(
   { status }: ExternalDatabase,
 ): string | undefined {
   const { recoveryPoint, recoveryBlock } = status ?? {};
-  const isIgnored = recoveryBlock?.clusters.every((id) => ignoredClusters.includes(id));
-  return isIgnored ? recoveryBlock?.point : recoveryPoint;
+  if (recoveryBlock === undefined) return recoveryPoint;
+  const { clusters, point, ends } = recoveryBlock;
+  if (!clusters.every((id) => ignoredClusters.includes(id))) return undefined;
+  if (ends === undefined) return point;
+  const remaining = ends.filter(({ cluster }) => !ignoredClusters.includes(cluster));
+  return remaining.length === 1 && ends.length > 1 ? remaining[0]!.point : undefined;
 }
 
 /** Has the operator check the recovery, and prints its warnings. Throws if it cannot work. */

@@ -60,7 +60,7 @@ function skippedBackups(ctx: Context): string | undefined {
  * `previousClusters`. It names all of them, because the newest backup is more likely to come from a running
  * staging cluster than from the lost cluster.
  */
-function otherClusters(lost: readonly LostDatabase[]): string | undefined {
+export function otherClusters(lost: readonly LostDatabase[]): string | undefined {
   const foreign = lost.flatMap(({ series }) => series).filter((each) => !isTrusted(each));
   const clusters = [...Map.groupBy(foreign, ({ cluster }) => cluster)].map(([cluster, series]) => {
     const last = series.map(({ lastBackupAt }) => lastBackupAt).sort().at(-1);

@@ -29,8 +29,8 @@ import { DUE_AT } from "../queries/secret_operations.ts";
 import { endpointOf, endpointProblem, serverProblem } from "../queries/servers.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { SECRET_OPERATIONS } from "../vocabulary.ts";
-import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
-import { providerError } from "./provider_failure.ts";
+import { type ConditionValue, no, normalize, storedCondition, unknown } from "./condition.ts";
+import { causeThen, providerError } from "./provider_failure.ts";
 import { failureCondition } from "./failure.ts";
 import { dataInDoubt } from "./skips.ts";
 
@@ -59,7 +59,11 @@ export const NO_ENDPOINT: ConditionValue = no("Creating", "Waiting for the provi
 export function readiness(ctx: Context, otherwise: ConditionValue, periodMs = pollMs(ctx)): ConditionValue {
   const ready = databaseReadiness(ctx);
   if (ready === undefined) return otherwise;
-  if (ctx.view.now >= unreadAt(ctx, periodMs)) return UNREAD;
+  if (ctx.view.now >= unreadAt(ctx, periodMs)) {
+    // The provider does respond if only this database's record cannot be read.
+    const { code, message = "" } = ctx.cache.error ?? {};
+    return code === "InvalidResponse" ? { ...UNREAD, message: causeThen(normalize(message)) } : UNREAD;
+  }
   if (ready.status !== "True") return ready;
   // A rollout waits for every Secret. After that, a problem of an additional user is no outage, and `Synced` has it.
   const isFirstRollout = !ctx.object.status?.internal?.wasReady;

@@ -4,24 +4,31 @@
  * @module
  */
 import { MAX_OTHER_CLUSTERS } from "../../api/backup_schema.ts";
+import { backupIdOf } from "../../api/point_names.ts";
 import { restoreCommand, UNLOADABLE_ADVICE } from "../../api/restore_points.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
 import { rfc3339 } from "../../util/clock.ts";
 import { quote } from "../../util/text.ts";
 import type { Context } from "../context.ts";
-import { openTransfer } from "../model/transfer.ts";
-import { awaitsRecovery } from "../queries/loss.ts";
 import {
-  type BackupFlaw,
-  type LaterCluster,
-  type NewestData,
-  newestData,
-} from "../queries/recovery_point.ts";
+  type Doubt,
+  type Evidence,
+  type Flaw,
+  type Point,
+  type PointChoice,
+  verdictOf,
+  wentOnAfter,
+} from "../model/point_choice.ts";
+import { isObserveOnly } from "../model/spec.ts";
+import { openTransfer } from "../model/transfer.ts";
+import { backupsOf } from "../queries/backups.ts";
+import { awaitsRecovery } from "../queries/loss.ts";
+import { historyOf, latestBackup, type NewestData, newestData } from "../queries/recovery_point.ts";
 import { restoreAdvice } from "../queries/restore_points.ts";
 import { oneLine } from "./condition.ts";
 
 /** Each completes a sentence whose subject is the backup. */
-const FLAWS: Readonly<Record<BackupFlaw, string>> = {
+const FLAWS: Readonly<Record<Flaw, string>> = {
   unreadable: "cannot be read. Ask an administrator to check the class's ageIdentity.",
   newerFormat: "has a newer format. Ask an administrator to upgrade the operator.",
   otherTenant: "belongs to another tenant. Ask an administrator who has used the database since.",
@@ -30,10 +37,13 @@ const FLAWS: Readonly<Record<BackupFlaw, string>> = {
   recreated: "is from after someone dropped the database and created it again.",
   emptied: "is empty, but an older one has data.",
   predatesRestore: "is from before someone restored the backup of an earlier database with this name.",
+  future: "is dated in the future, so its age is unknown.",
+  missing:
+    "is not in the bucket. If the class had another spec.backups.url, ask an administrator to copy the backups here.",
 };
 
-/** How many clusters a message names. */
-const CLUSTERS_SHOWN = 3;
+/** With these, `backup/latest` means no backup. The plugin warns of the others. */
+const REFUSED_AS_LATEST: readonly Flaw[] = ["future", "unreadable", "newerFormat", "otherTenant", "missing"];
 
 /** What a resource says until the operator has listed the bucket. */
 export const READING_BACKUPS = "The operator is reading its backups.";
@@ -43,7 +53,7 @@ export function recoveryAdvice(ctx: Context): string {
   const { object } = ctx;
   if (openTransfer(object)?.kind === "Recovery") return "A recovery is under way.";
   const newest = newestData(ctx);
-  if (newest?.kind !== "usable") return whyNoRecoveryPoint(ctx, newest) ?? READING_BACKUPS;
+  if (newest?.outcome !== "chosen") return whyNoRecoveryPoint(ctx, newest) ?? READING_BACKUPS;
   const { point } = newest;
   const data = point.empty ? "empty backup" : "data";
   return `If it is lost, recover the ${data} of ${point.dataTime} with "${restoreCommand(object, point)}".`;
@@ -51,22 +61,64 @@ export function recoveryAdvice(ctx: Context): string {
 
 /** Returns the status fields that tell `kubectl edb recover` which data to take. Without `newest`, all are unset. */
 export function recoveryOffer(ctx: Context, newest: NewestData | undefined): ExternalDatabaseStatus {
-  const pointIn = (data: NewestData | undefined) => data?.kind === "usable" ? data.point.name : undefined;
   const problem = whyNoRecoveryPoint(ctx, newest);
-  const offer = { recoveryPoint: pointIn(newest), recoveryProblem: problem && oneLine(problem) };
-  if (newest?.kind !== "blocked") return { ...offer, recoveryBlock: undefined };
-  const clusters = newest.clusters.slice(0, MAX_OTHER_CLUSTERS).map(({ id }) => id);
+  return {
+    recoveryPoint: newest?.outcome === "chosen" ? newest.point.name : undefined,
+    recoveryProblem: problem && oneLine(problem),
+    recoveryBlock: newest === undefined || newest.outcome === "unknown" ? undefined : blockOf(newest),
+  };
+}
+
+function blockOf(choice: PointChoice): ExternalDatabaseStatus["recoveryBlock"] {
+  const verdict = verdictOf(choice);
+  const doubts = choice.outcome === "blocked" ? choice.doubts : [];
+  const takers = verdict.outcome === "takenOver" ? verdict.by : [];
+  const clusters = [...new Set([...doubts, ...takers].map(({ cluster }) => cluster.slice(0, 63)))];
   // Nobody can decide to ignore a cluster that the status does not name.
-  const point = clusters.length === newest.clusters.length ? pointIn(newest.otherwise) : undefined;
-  return { ...offer, recoveryBlock: { clusters, ...(point && { point }) } };
+  if (clusters.length > MAX_OTHER_CLUSTERS) return { clusters: clusters.slice(0, MAX_OTHER_CLUSTERS) };
+  if (verdict.outcome === "forked" && verdict.ends.length <= MAX_OTHER_CLUSTERS) {
+    return {
+      clusters,
+      ends: verdict.ends.map(({ cluster, name, flaw }) => ({ cluster, ...(!flaw && { point: name }) })),
+    };
+  }
+  if (clusters.length === 0) return undefined;
+  return { clusters, ...(verdict.outcome === "chosen" && { point: verdict.point.name }) };
+}
+
+/** Returns `status.latestBackup`, given the name of the last backup that the status lists. */
+export function latestBackupStatus(
+  ctx: Context,
+  last: string | undefined,
+): ExternalDatabaseStatus["latestBackup"] {
+  if (isObserveOnly(ctx.object)) return undefined;
+  if (backupsOf(ctx) === undefined) return last === undefined ? undefined : ctx.object.status?.latestBackup;
+  const choice = latestBackup(ctx);
+  const means = (point: string | undefined) => point === last ? undefined : { point };
+  if (choice.outcome === "chosen") return means(choice.point.name);
+  if (choice.outcome === "flawed" && !REFUSED_AS_LATEST.includes(choice.flaw)) return means(choice.name);
+  if (choice.outcome === "none" && last === undefined) return undefined;
+  return { problem: oneLine(whyNoRecoveryPoint(ctx, choice)!) };
+}
+
+/** Returns a warning if a database that this one has replaced is still being backed up, or was. */
+export function olderTimelineNotices(ctx: Context): string[] {
+  const { own, points, unlisted = [] } = historyOf(ctx);
+  const backups: Evidence[] = [...points, ...unlisted.filter(({ kind }) => kind !== "marker")];
+  return (own === undefined ? [] : wentOnAfter(own, backups)).slice(0, 1).map(({ cluster, time }) =>
+    `Cluster ${quote(cluster)} has gone on backing up the database that this one replaced, last at ${
+      rfc3339(time)
+    }. ` +
+    "Rows that applications wrote there are only in its backups."
+  );
 }
 
 /** Returns why the operator chooses no data, and what a person can do. */
 export function whyNoRecoveryPoint(ctx: Context, newest: NewestData | undefined): string | undefined {
   const { object } = ctx;
-  switch (newest?.kind) {
+  switch (newest?.outcome) {
     case undefined:
-    case "usable":
+    case "chosen":
       return undefined;
     case "unknown":
       return "The backups cannot be listed, so the newest data is unknown. " +
@@ -75,27 +127,64 @@ export function whyNoRecoveryPoint(ctx: Context, newest: NewestData | undefined)
       return `The resource has no backup that it may use. ${listAdvice(object)}`;
     case "flawed":
       return flawAdvice(object, newest);
+    case "takenOver":
+      return `Another cluster has taken this database over, and has its newest data: ${
+        withTimes(newest.by)
+      }. ` +
+        `Recover it there. ${listingAdvice(ctx)} Only after a rehearsal, name an older point. ${
+          listAdvice(object)
+        }`;
+    case "forked":
+      return [
+        "Its history has forked. Choose the end that the applications last used.",
+        ...newest.ends.map((end) => endAdvice(object, end)),
+      ].join(" ");
     case "blocked": {
-      const flags = newest.clusters.slice(0, CLUSTERS_SHOWN).map(({ id }) => `--ignore-cluster=${id}`).join(
-        " ",
-      );
       const problem = whyNoRecoveryPoint(ctx, newest.otherwise);
-      const second = problem === undefined
-        ? `Only if it is a rehearsal or still runs, they can add ${flags} to kubectl edb recover, which then takes older data.`
+      const flags = [...new Set(newest.doubts.map(({ cluster }) => `--ignore-cluster=${cluster}`))].join(" ");
+      const way = awaitsRecovery(ctx)
+        ? `add ${flags} to kubectl edb recover.`
+        : `name an older point. ${listAdvice(object)}`;
+      const rest = problem === undefined
+        ? `Only if nobody needs what is there, as after a rehearsal, ${way}`
         : `Otherwise: ${problem}`;
-      return `${laterClusterAdvice(ctx, newest.clusters)} ${second}`;
+      return `${doubtAdvice(ctx, newest.doubts)} ${rest}`;
     }
   }
 }
 
-/** Names the clusters, and says when to list one. It gives no command, because listing a live cluster does harm. */
-export function laterClusterAdvice({ view }: Context, clusters: readonly LaterCluster[]): string {
-  const named = clusters.slice(0, CLUSTERS_SHOWN).map(({ id, time }) => `${quote(id)} (${rfc3339(time)})`);
-  return `Another cluster has backed up, purged or skipped this database since its newest restore point: ` +
-    `${
-      named.join(", ")
-    }. If such a cluster is lost and this one replaces it, an administrator must add its ID to ` +
+function doubtAdvice(ctx: Context, doubts: readonly Doubt[]): string {
+  const named = (reason: Doubt["reason"]) =>
+    doubts.filter((each) => each.reason === reason).map(({ cluster }) => quote(cluster)).join(", ");
+  const [unlistable, noFolder] = [named("unlistable"), named("noFolder")];
+  const used = withTimes(doubts.filter((each) => each.reason === "used"));
+  return [
+    unlistable && `A folder in the bucket cannot be read, and may have newer data: ${unlistable}.`,
+    noFolder &&
+    `A previous cluster has no backups in the bucket, and may have newer ones elsewhere: ${noFolder}.`,
+    (unlistable || noFolder) && "Ask an administrator to check the class's spec.backups and its conditions.",
+    used &&
+    `Another cluster has backed up, purged or skipped this database, and may have newer data: ${used}. ` +
+      `${listingAdvice(ctx)} If the database has migrated there, recover it there.`,
+  ].filter(Boolean).join(" ");
+}
+
+function withTimes(clusters: readonly Pick<Evidence, "cluster" | "time">[]): string {
+  return clusters.map(({ cluster, time }) => `${quote(cluster)} (${rfc3339(time)})`).join(", ");
+}
+
+/** It gives no command, because listing a live cluster does harm. */
+function listingAdvice({ view }: Context): string {
+  return "If that cluster is lost, an administrator must add its ID to " +
     `recovery.previousClusters in class ${quote(view.class.name)}.`;
+}
+
+function endAdvice(object: ExternalDatabase, end: Point): string {
+  const { cluster, server = "unknown", dataTime, flaw } = end;
+  const which = `in cluster ${quote(cluster)} (server ${server}, ${dataTime})`;
+  if (flaw === undefined) return `For the one ${which}, run "${restoreCommand(object, end)}".`;
+  const command = flaw === "otherTenant" ? "" : ` To try it, run "${restoreCommand(object, end)}".`;
+  return `The one ${which} ${FLAWS[flaw]}${command}`;
 }
 
 /** Returns a sentence with the command that lists a resource's restore points. */
@@ -106,15 +195,21 @@ export function listAdvice({ metadata: { name, namespace } }: ExternalDatabase):
 /** The first command leads to the newest rows. */
 function flawAdvice(
   object: ExternalDatabase,
-  { name, flaw, doubtful, older }: NewestData & { kind: "flawed" },
+  { name, flaw, points }: NewestData & { outcome: "flawed" },
 ): string {
-  const subject = flaw === "otherTenant" ? "The newest backup" : `The newest backup, ${name},`;
+  const mayLoad = (point: Point) =>
+    point.flaw === undefined || point.flaw === "recreated" || point.flaw === "trialFailed";
+  const older = points.find((point) => point.flaw === undefined && point.name !== name);
+  const doubtful = points.find(mayLoad) === older ? undefined : points.find(mayLoad);
+  const subject = flaw === "otherTenant" || backupIdOf(name) === undefined
+    ? "The newest data"
+    : `The newest backup, ${name},`;
   const commands = [
     doubtful && `To try the data of ${doubtful.dataTime}, run "${restoreCommand(object, doubtful)}".`,
     older && `To accept the older data of ${older.dataTime}, run "${restoreCommand(object, older)}".`,
   ].filter(Boolean);
   if (commands.length === 0) commands.push(listAdvice(object));
-  if (flaw === "emptied" || flaw === "predatesRestore") {
+  if (name !== undefined && (flaw === "emptied" || flaw === "predatesRestore")) {
     commands.push(`To use the newest all the same, run "${restoreCommand(object, { name })}".`);
   }
   return `${subject} ${FLAWS[flaw]} ${commands.join(" ")}`;
@@ -122,7 +217,7 @@ function flawAdvice(
 
 /** Returns how to get missing data back, if there is a restore point. */
 export function missingDataAdvice(ctx: Context): string | undefined {
-  const hasOwnData = awaitsRecovery(ctx) && newestData(ctx)?.kind !== "none";
+  const hasOwnData = awaitsRecovery(ctx) && newestData(ctx)?.outcome !== "none";
   return hasOwnData ? recoveryAdvice(ctx) : restoreAdvice(ctx);
 }
 

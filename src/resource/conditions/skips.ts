@@ -12,14 +12,13 @@ import type { Context } from "../context.ts";
 import type { LostDatabase } from "../model/lost_databases.ts";
 import { isNamed, type Skippable } from "../model/skips.ts";
 import { backupsOf } from "../queries/backups.ts";
-import { situationOf } from "../queries/choice.ts";
 import { presentDatabase } from "../queries/observation.ts";
 import { newestDataOf } from "../queries/recovery_point.ts";
 import { lateLostDatabases, latePredecessors } from "../queries/skips.ts";
 import { type ConditionValue, no, storedCondition } from "./condition.ts";
-import { backupObstacle } from "./loss.ts";
+import { backupObstacle, otherClusters } from "./loss.ts";
 import { causeThen } from "./provider_failure.ts";
-import { laterClusterAdvice, listAdvice, READING_BACKUPS, whyNoRecoveryPoint } from "./recovery_advice.ts";
+import { READING_BACKUPS, whyNoRecoveryPoint } from "./recovery_advice.ts";
 
 /**
  * Returns a `Synced` condition if earlier data was found after the resource got a new database, or if the
@@ -42,30 +41,26 @@ function predecessorFound(ctx: Context): ConditionValue | undefined {
 }
 
 function backupsFound(ctx: Context): ConditionValue | undefined {
-  if (situationOf(ctx).bucket !== "read") {
+  const late = lateLostDatabases(ctx);
+  const { backups } = ctx.view;
+  if (late.length === 0 && backups !== undefined && backups.otherFolders !== "read") {
     // After a restart, the report stays until the bucket has been read again.
     const stored = storedCondition(ctx.object, "Synced");
     return stored?.reason === "DatabaseExists" ? stored : undefined;
   }
-  const late = lateLostDatabases(ctx);
   if (late.length === 0) return undefined;
   const cause = "Another database with this namespace and name has backups, but is on no listed server.";
-  return undecided(ctx, `${cause} ${lostBackupAdvice(ctx, late) ?? backupObstacle(ctx, late)}`, late);
+  const advice = lostBackupAdvice(ctx, late) ?? backupObstacle(ctx, late);
+  return undecided(ctx, [cause, advice, otherClusters(late)].filter(Boolean).join(" "), late);
 }
 
 function lostBackupAdvice(ctx: Context, late: readonly LostDatabase[]): string | undefined {
   const { object } = ctx;
-  const keys = late.map(({ databaseKey }) => databaseKey)
-    .filter((key) => backupsOf(ctx)?.some(({ databaseKey }) => databaseKey === key));
+  const keys = (backupsOf(ctx) ?? []).map(({ databaseKey }) => databaseKey)
+    .filter((key) => late.some(({ databaseKey }) => databaseKey === key));
   if (keys.length === 0) return undefined;
   const newest = newestDataOf(ctx, keys);
-  if (newest?.kind === "blocked") {
-    return `${
-      laterClusterAdvice(ctx, newest.clusters)
-    } Only if it is a rehearsal or still runs, restore older data. ` +
-      listAdvice(object);
-  }
-  if (newest?.kind !== "usable") return whyNoRecoveryPoint(ctx, newest) ?? READING_BACKUPS;
+  if (newest?.outcome !== "chosen") return whyNoRecoveryPoint(ctx, newest) ?? READING_BACKUPS;
   const { point } = newest;
   const caveat = point.empty ? " That backup is empty, and so are the others." : "";
   return `To replace this resource's data with that of ${point.dataTime}, run "${

@@ -16,14 +16,12 @@ import {
   newestFirst,
   wasScheduled,
 } from "../../backups/manifest.ts";
+import { CLOCK_SKEW_MS } from "../../backups/timeline.ts";
 import { lastRecovery } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
 import { specOf } from "./spec.ts";
 import { tenancyOf, type Tenant, wasUndeletedFrom } from "./tenancy.ts";
-
-/** A time this far ahead, in milliseconds, comes from a clock that was wrong. */
-const CLOCK_SKEW_MS = 300_000;
 
 /** Returns `spec.backupPolicy`, or its default. */
 export function backupPolicyOf(object: ExternalDatabase): "Scheduled" | "None" {
@@ -47,7 +45,11 @@ export function isBackupOf(
   recovery: ClassRecovery | undefined,
   known: readonly Pick<Database, "id" | "tags">[],
 ): boolean {
-  const isTenants = (tags: Database["tags"]) => tenancyOf(tags, true, tenant, recovery) !== undefined;
+  const isTenants = (tags: Database["tags"]) => {
+    // A cluster may not take back a database that it has lost to another. But it may read that one's backups.
+    const judged = tags[TAG.cluster] === tenant.clusterId ? tags : { ...tags, [TAG.lostBy]: "" };
+    return tenancyOf(judged, true, tenant, recovery) !== undefined;
+  };
   const mayUse = (tags: Database["tags"]) =>
     isTenants(tags) ||
     known.some((later) =>

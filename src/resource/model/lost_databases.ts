@@ -4,9 +4,13 @@
  *
  * @module
  */
-import { type Backup, newestFirst } from "../../backups/manifest.ts";
+import { copyRequestOf } from "../../api/copy_request.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { type Backup, latestFirst } from "../../backups/manifest.ts";
 import { isTrusted, type SeriesContents } from "../../backups/series.ts";
+import type { Database } from "../../providers/provider.ts";
 import type { Skippable } from "./skips.ts";
+import { isObserveOnly } from "./spec.ts";
 
 /**
  * A database that was not purged, and of which only backups can be found. `id` and `tags` are those in its newest
@@ -20,6 +24,17 @@ export interface LostDatabase extends Skippable {
   readonly isForeign: boolean;
 }
 
+/** Returns whether a resource that has a database reports the lost ones with its name. */
+export function reportsLostDatabases(object: ExternalDatabase): boolean {
+  return !object.status?.adopted && !isObserveOnly(object) && copyRequestOf(object) === undefined;
+}
+
+/** Returns whether a series had a backup when a database was created, so that its resource would have waited. */
+export function predates({ firstBackupAt }: SeriesContents, database: Database | undefined): boolean {
+  if (firstBackupAt === undefined || database === undefined) return false;
+  return Date.parse(firstBackupAt) < Date.parse(database.createdAt);
+}
+
 /** Returns the databases of these series. */
 export function databasesIn(all: readonly SeriesContents[]): LostDatabase[] {
   return [...Map.groupBy(all, ({ databaseKey }) => databaseKey)].map(([databaseKey, series]) => {
@@ -27,7 +42,7 @@ export function databasesIn(all: readonly SeriesContents[]): LostDatabase[] {
     // the tags from such a backup only if neither this cluster nor a previous one has a series.
     const trusted = series.filter(isTrusted);
     const isForeign = trusted.length === 0;
-    const [newest] = (isForeign ? series : trusted).flatMap(({ backups }) => backups).sort(newestFirst);
+    const [newest] = (isForeign ? series : trusted).flatMap(({ backups }) => backups).sort(latestFirst);
     const { id = databaseKey, tags = {} } = newest?.database ?? {};
     return { id, tags, databaseKey, newest, series, isForeign };
   });

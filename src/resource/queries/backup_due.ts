@@ -4,6 +4,7 @@
  * @module
  */
 import type { BackupSettings } from "../../api/backups.ts";
+import { TAG } from "../../api/constants.ts";
 import { timeInBackupId } from "../../backups/layout.ts";
 import { isVerified } from "../../backups/manifest.ts";
 import type { Database } from "../../providers/provider.ts";
@@ -29,8 +30,10 @@ export function backupDueAt(
   if (last === undefined) return NOW;
   const { wallNow } = ctx.view;
   const dataTime = Date.parse(last.dataTime);
+  // After a migration away and back, the other cluster has later backups than this one.
+  const hasMigrated = last.database.tags[TAG.lostBy] !== database.tags[TAG.lostBy];
   // Each request for a restore or a move raises the generation, and the backups may then lack the live data.
-  if (last.database.generation !== (database.transfers?.generation ?? 0)) {
+  if (hasMigrated || last.database.generation !== (database.transfers?.generation ?? 0)) {
     // While the clock is behind that backup, no other would become the newest, and they would never stop.
     return dataTime > wallNow ? fromWallTime(ctx, dataTime) : NOW;
   }

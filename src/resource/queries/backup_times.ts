@@ -50,7 +50,7 @@ export function lastBackupAt(ctx: Context): string | undefined {
 
 /** Returns the current database's backups, oldest first. */
 function listedBackups({ object, view }: Context) {
-  return pointsByPlace(object.status).backups.filter(({ providerId, dataTime }) =>
-    isSameDatabase(providerId, recordedFirstId(object)) && hasPassed(dataTime, view.wallNow)
+  return pointsByPlace(object.status).backups.filter(({ providerId, dataTime, otherTimeline }) =>
+    !otherTimeline && isSameDatabase(providerId, recordedFirstId(object)) && hasPassed(dataTime, view.wallNow)
   );
 }

@@ -19,6 +19,14 @@ import {
   type Trial,
   wasScheduled,
 } from "../../backups/manifest.ts";
+import {
+  includes,
+  latestTimeline,
+  parseTimeline,
+  plausibleTime,
+  type Timeline,
+  timelineOf,
+} from "../../backups/timeline.ts";
 import { isSameDatabase } from "../../providers/provider.ts";
 import { NEVER, rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
@@ -60,9 +68,9 @@ export function whyUnwanted(object: ExternalDatabase): string | undefined {
  * Returns the tenant's backups of the resource's database and of others with its name, newest first. Returns `undefined`
  * until both the bucket and the tenant are known.
  */
-export function backupsOf(ctx: Context): Backup[] | undefined {
+export function backupsOf(ctx: Context, series = ctx.view.backups?.series): Backup[] | undefined {
   const { object: { metadata: { namespace, uid } }, resource, view } = ctx;
-  const all = view.backups?.series?.flatMap(({ backups }) => backups);
+  const all = series?.flatMap(({ backups }) => backups);
   if (all === undefined || all.length === 0) return all;
   const known = [presentDatabase(ctx) ?? [], all.map(({ database }) => database)].flat();
   // After a restart, the tags save a read of the namespace.
@@ -71,6 +79,21 @@ export function backupsOf(ctx: Context): Backup[] | undefined {
   if (namespaceUid === undefined) return undefined;
   const tenant = { clusterId: view.clusterId, namespace, namespaceUid };
   return all.filter((backup) => isBackupOf(tenant, backup, view.class.recovery, known)).sort(newestFirst);
+}
+
+/** Returns the key in the bucket of the resource's database, if it has one. */
+export function ownKeyOf({ object }: Context): string | undefined {
+  const firstId = recordedFirstId(object);
+  return firstId === undefined ? undefined : databaseKeyOf(firstId);
+}
+
+/** Returns the timeline of the resource's database. The status keeps it for when the database is lost. */
+export function ownTimeline(ctx: Context): Timeline {
+  const { metadata, status } = ctx.object;
+  const database = presentDatabase(ctx);
+  return database?.tags[TAG.uid] === metadata.uid
+    ? timelineOf(database)
+    : parseTimeline(status?.internal?.timeline);
 }
 
 /** A backup that has had a trial. */
@@ -94,12 +117,13 @@ export interface BackupFacts {
 /** Returns `undefined` like {@linkcode backupsOf}. It ignores a backup that a wrong clock has dated in the future. */
 export function backupFacts(ctx: Context): BackupFacts | undefined {
   const { object, view: { backups, wallNow } } = ctx;
-  // A recovered database must prove its own backups.
+  const { start } = ownTimeline(ctx);
+  // A database that was recovered or taken over must prove its own backups.
   const own = backupsOf(ctx)?.filter((each) => !predatesRecovery(each, presentDatabase(ctx))).filter((
     { database, dataTime },
   ) =>
     isSameDatabase(firstIdOf(database), recordedFirstId(object)) &&
-    hasPassed(dataTime, wallNow)
+    timelineOf(database).start === start && hasPassed(dataTime, wallNow)
   );
   if (own === undefined || backups === undefined) return undefined;
   const scheduled = own.filter(wasScheduled);
@@ -133,6 +157,7 @@ export function backupsStatus(ctx: Context): readonly ListedPoint[] {
     (each) => wasScheduled(each) && expiries.get(each) !== NEVER ? "routine" : "notable",
   );
   const listed = [...notable, ...routine].slice(0, MAX_LISTED_BACKUPS).sort(newestFirst).reverse();
+  const strays = ofOtherTimelines(ctx, backups);
   return listed.map((backup) => {
     const { id, database, dataTime, digests, trial } = backup;
     const expiresAt = Math.max(expiries.get(backup) ?? NEVER, Date.parse(dataTime));
@@ -143,6 +168,7 @@ export function backupsStatus(ctx: Context): readonly ListedPoint[] {
       dataTime: rfc3339(Date.parse(dataTime)),
       bytes: digests.dump.bytes,
       ...(!wasScheduled(backup) && { requested: true }),
+      ...(strays.includes(backup) && { otherTimeline: true }),
       ...(!hasData(backup) && { empty: true }),
       ...(expiresAt !== NEVER && isSweptHere(ctx, backup) && { expiresAt: rfc3339(expiresAt) }),
       ...(trial &&
@@ -151,6 +177,18 @@ export function backupsStatus(ctx: Context): readonly ListedPoint[] {
           [isVerified(backup) ? "verifiedAt" : "trialFailedAt"]: rfc3339(Date.parse(trial.time)),
         }),
     };
+  });
+}
+
+/** Returns the backups outside the history of the resource's timeline or, for another database, of its latest. */
+function ofOtherTimelines(ctx: Context, backups: readonly Backup[]): Backup[] {
+  return [...Map.groupBy(backups, ({ databaseKey }) => databaseKey)].flatMap(([key, group]) => {
+    const timeline = key === ownKeyOf(ctx)
+      ? ownTimeline(ctx)
+      : latestTimeline(group.map(({ database }) => timelineOf(database)));
+    return group.filter(({ database, dataTime, writtenAt }) =>
+      !includes(timeline, timelineOf(database), plausibleTime(dataTime, writtenAt))
+    );
   });
 }
 

@@ -5,10 +5,11 @@
  */
 import { TAG } from "../../api/constants.ts";
 import { firstIdOf, isSameDatabase } from "../../api/provider_id.ts";
+import { isTrusted } from "../../backups/series.ts";
 import type { Context } from "../context.ts";
 import { isOfSuccessor } from "../model/backups.ts";
 import { type Choice, chooseDatabase, type Situation } from "../model/choice.ts";
-import { databasesIn, type LostDatabase } from "../model/lost_databases.ts";
+import { databasesIn, type LostDatabase, predates } from "../model/lost_databases.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import type { Tenant } from "../model/tenancy.ts";
 import { isGone, type Reading, type View } from "../view.ts";
@@ -25,6 +26,10 @@ export function choiceOf(ctx: Context): Choice | undefined {
 export function situationOf(ctx: Context): Situation {
   const { object, view } = ctx;
   const { predecessors, partialPredecessors, backups } = view;
+  // An unlisted cluster's younger database, such as that of staging, is not one that the resource has missed.
+  const unended = backups?.unended?.filter((each) =>
+    isTrusted(each) || object.status?.providerId === undefined || predates(each, presentDatabase(ctx))
+  );
   return {
     object,
     tenant: tenantOf(ctx),
@@ -33,9 +38,7 @@ export function situationOf(ctx: Context): Situation {
     bucket: readingOf(backups === undefined || backups.series !== undefined, backups?.problem !== undefined),
     predecessors: predecessors ?? partialPredecessors ?? [],
     // No database counts as lost until all servers have been read, because an unread server may have it.
-    lost: predecessors === undefined
-      ? []
-      : databasesIn(backups?.unended ?? []).filter((each) => isLost(view, each)),
+    lost: predecessors === undefined ? [] : databasesIn(unended ?? []).filter((each) => isLost(view, each)),
   };
 }
 

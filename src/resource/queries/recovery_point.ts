@@ -1,159 +1,150 @@
 /**
- * Decides which data `kubectl edb recover` takes: the newest that exists, or none. Only a person may choose older
- * data.
+ * Gathers the input of `choosePoint` from the statechart's context, for `kubectl edb recover` and `backup/latest`.
  *
  * @module
  */
-import { BACKUP_PREFIX } from "../../api/backups.ts";
-import { backupIdOf } from "../../api/point_names.ts";
-import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
-import { isBackupWithData, type RestorePoint, restorePointsOf } from "../../api/restore_points.ts";
-import { databaseKeyOf, timeInBackupId } from "../../backups/layout.ts";
-import { lastBackupTime, lastRestoreTime, type SeriesContents } from "../../backups/series.ts";
+import { TAG } from "../../api/constants.ts";
+import { firstIdOf } from "../../api/provider_id.ts";
+import { databaseKeyOf } from "../../backups/layout.ts";
+import type { Backup } from "../../backups/manifest.ts";
+import { isTrusted, lastRestoreTime, type SeriesContents } from "../../backups/series.ts";
+import { timelineOf } from "../../backups/timeline.ts";
 import type { Context } from "../context.ts";
+import { pointsIn, unlistedIn } from "../model/evidence.ts";
+import {
+  choosePoint,
+  type Evidence,
+  type Flaw,
+  type History,
+  isBackup,
+  isInHistory,
+  type Point,
+  type PointChoice,
+} from "../model/point_choice.ts";
 import { lastBackupAt } from "./backup_times.ts";
-import { backupsOf, isBucketPending } from "./backups.ts";
+import { backupsOf, isBucketPending, ownKeyOf, ownTimeline } from "./backups.ts";
 import { awaitsRecovery, lostBackups, lostSeries } from "./loss.ts";
-import { oldDatabases, restorePointsStatus } from "./restore_points.ts";
+import { leftBehindStatus, oldDatabases } from "./restore_points.ts";
 
-/** Why the operator does not choose a restore point. A user can still request it, but it may not load. */
-export type PointFlaw = "emptied" | "predatesRestore" | "trialFailed" | "needsAdministrator" | "recreated";
-
-/** Why the operator does not choose the newest backup. With the last three, it is no restore point. */
-export type BackupFlaw = PointFlaw | "unreadable" | "newerFormat" | "otherTenant";
-
-/** A cluster outside `previousClusters` that has used a database after its newest restore point. */
-export interface LaterCluster {
-  readonly id: string;
-  /** When it last wrote a backup or a marker, in milliseconds since the epoch. */
-  readonly time: number;
-}
-
-/** What is known about the newest data of a lost database. */
-export type NewestData =
-  | { readonly kind: "usable"; readonly point: RestorePoint }
-  | {
-    readonly kind: "flawed";
-    readonly name: string;
-    readonly flaw: BackupFlaw;
-    /** The newest point that has data and may load despite a flaw, unless `older` is newer. */
-    readonly doubtful: RestorePoint | undefined;
-    /** The newest point without a known flaw. */
-    readonly older: RestorePoint | undefined;
-  }
-  /** The clusters can be lost successors, rehearsals or live. `otherwise` applies if a person ignores them. */
-  | { readonly kind: "blocked"; readonly clusters: readonly LaterCluster[]; readonly otherwise: NewestData }
-  /** The bucket fails, or was removed from the class. */
-  | { readonly kind: "unknown" }
-  | { readonly kind: "none" };
+/** The choice for a lost database. It is `unknown` if the bucket fails, or was removed from the class. */
+export type NewestData = PointChoice | { readonly outcome: "unknown" };
 
 /** Returns `undefined` if the resource awaits no recovery, or if the bucket's first list is still to come. */
 export function newestData(ctx: Context): NewestData | undefined {
   if (!awaitsRecovery(ctx) || isBucketPending(ctx)) return undefined;
   const { backups } = ctx.view;
   const mayHaveBackups = backups !== undefined || lastBackupAt(ctx) !== undefined;
-  if (mayHaveBackups && backups?.series === undefined) return { kind: "unknown" };
-  const firstId = recordedFirstId(ctx.object);
-  return newestDataOf(
-    ctx,
-    firstId === undefined ? lostBackups(ctx).map(({ databaseKey }) => databaseKey) : [databaseKeyOf(firstId)],
-  );
+  if (mayHaveBackups && backups?.series === undefined) return { outcome: "unknown" };
+  return newestDataOf(ctx, keysOf(ctx));
 }
 
-/** Returns the newest data of the databases with these keys, or `undefined` until every folder has been listed. */
+/** Returns the newest data of the databases with these keys, or `undefined` until every folder has been read. */
 export function newestDataOf(ctx: Context, keys: readonly string[]): NewestData | undefined {
-  const { otherFolders, elsewhere = [] } = ctx.view.backups ?? {};
+  const { otherFolders } = ctx.view.backups ?? {};
   if (otherFolders === "pending") return undefined;
-  if (otherFolders === "failing") return { kind: "unknown" };
-  const points = pointsOf(ctx, keys);
-  const trusted = newestTrusted(ctx, keys, points);
-  const later = elsewhere.filter((each) =>
-    keys.includes(each.databaseKey) && !isBefore(lastUse(each), points[0])
-  );
-  if (later.length === 0) return trusted;
-  const clusters = [...Map.groupBy(later, ({ cluster }) => cluster)]
-    .map(([id, series]) => ({ id, time: Math.max(...series.map(lastUse)) }));
-  return { kind: "blocked", clusters: clusters.sort((a, b) => b.time - a.time), otherwise: trusted };
+  return otherFolders === "failing" ? { outcome: "unknown" } : choosePoint(historyOf(ctx, keys));
 }
 
-/** Judges the folders of this cluster and the previous ones. */
-function newestTrusted(ctx: Context, keys: readonly string[], points: readonly RestorePoint[]): NewestData {
-  const [newest] = points;
-  const flaw = newest && flawOf(ctx, newest, points);
-  const flawed = closedAfter(ctx, keys, newest) ?? (flaw && { name: newest.name, flaw });
-  if (flawed === undefined) {
-    return newest === undefined ? { kind: "none" } : { kind: "usable", point: newest };
-  }
-  const firstWith = (...flaws: (PointFlaw | undefined)[]) =>
-    points.find((point) => flaws.includes(flawOf(ctx, point, points)));
-  const [candidate, older] = [firstWith("recreated", "trialFailed", undefined), firstWith(undefined)];
-  return { kind: "flawed", ...flawed, doubtful: candidate === older ? undefined : candidate, older };
+/** Returns what `backup/latest` means. The resource's backups must have been read. */
+export function latestBackup(ctx: Context): PointChoice {
+  const history = historyOf(ctx);
+  const { now, own, lastBackup } = history;
+  const points = history.points.filter(isBackup);
+  // A database that is not lost continues its own timeline, whatever other clusters have done.
+  const choice = own === undefined || awaitsRecovery(ctx)
+    ? choosePoint({ ...history, points })
+    : choosePoint({ now, own, lastBackup, points: points.filter((each) => isInHistory(own, each)) });
+  if (choice.outcome !== "none") return choice;
+  const earlier = backupsOf(ctx)?.map(({ databaseKey }) => databaseKey).filter((key) =>
+    key !== ownKeyOf(ctx)
+  );
+  return choosePoint({ now, points: historyOf(ctx, earlier ?? []).points.filter(isBackup) });
+}
+
+/** Returns the key of the resource's database, or else those of the lost ones that it awaits, last backup first. */
+function keysOf(ctx: Context): string[] {
+  const own = ownKeyOf(ctx);
+  if (own !== undefined) return [own];
+  // If none of a lost database's backups can be read, nobody knows whose it is.
+  const unreadable = lostSeries(ctx).filter((each) => isTrusted(each) && each.unreadable.length > 0);
+  return [...lostBackups(ctx), ...unreadable].map(({ databaseKey }) => databaseKey);
 }
 
 /**
- * Returns the databases' backups and what their moves left behind, newest first. It includes the backups that were
- * restored into them, until they have a later backup of their own.
+ * Returns the history of the database with the first key. The others, and those that were restored into the resource,
+ * are candidates too.
  */
-function pointsOf(ctx: Context, keys: readonly string[]): RestorePoint[] {
+export function historyOf(ctx: Context, keys: readonly string[] = keysOf(ctx)): History {
+  const { backups, wallNow, class: { recovery } } = ctx.view;
+  const { related = [], unlistableFolders = [] } = backups ?? {};
+  const gather = <T extends Evidence>(from: readonly string[], find: (key: string) => T[]) =>
+    [...new Set(from)].flatMap((key) =>
+      key === keys[0] ? find(key) : find(key).map((each) => ({ ...each, timeline: undefined }))
+    );
+  const seriesOf = (key: string) => related.filter(({ databaseKey }) => databaseKey === key);
+  const open = new Set(backupsOf(ctx, related.filter(isTrusted)));
   const restored = keys.length === 0 ? [] : restoredSeries(ctx).map(({ databaseKey }) => databaseKey);
-  const firstIds = new Map(oldDatabases(ctx).map((old) => [old.id, firstIdOf(old)]));
-  const restorePoints = restorePointsStatus(ctx)?.filter(({ kind, providerId = "" }) =>
-    (kind === "Backup" || kind === "Moved") &&
-    [...keys, ...restored].includes(databaseKeyOf(firstIds.get(providerId) ?? providerId))
-  );
-  return restorePointsOf({ ...ctx.object, status: { restorePoints } }, []);
+  const points = gather([...keys, ...restored], (key) => [
+    ...movedPoints(ctx, key),
+    ...pointsIn(
+      seriesOf(key).filter(isTrusted),
+      (each) => open.has(each) ? flawOf(ctx, each) : "otherTenant",
+    ),
+  ]).sort((a, b) => b.time - a.time);
+  return {
+    now: wallNow,
+    points: points.map((each) => wasEmptied(each, points) ? { ...each, flaw: "emptied" } : each),
+    ...(keys.length > 0 && keys[0] === ownKeyOf(ctx) &&
+      { own: ownTimeline(ctx), lastBackup: rememberedBackup(ctx) }),
+    unlisted: gather(keys, (key) => unlistedIn(seriesOf(key))),
+    unlistableFolders,
+    missingClusters: (backups === undefined ? recovery?.previousClusters : backups.missingClusters) ?? [],
+  };
+}
+
+/** Returns what ties `status.internal.lastBackup` to the resource's present database and timeline. */
+export function timelineId(ctx: Context): string {
+  return `${ownKeyOf(ctx)}/${ownTimeline(ctx).start}`;
+}
+
+function rememberedBackup(ctx: Context): History["lastBackup"] {
+  const { lastBackup } = ctx.object.status?.internal ?? {};
+  if (lastBackup?.timeline !== timelineId(ctx)) return undefined;
+  return { name: lastBackup.name, time: Date.parse(lastBackup.time) };
+}
+
+function movedPoints(ctx: Context, key: string): Point[] {
+  return leftBehindStatus(ctx).flatMap(({ kind, name, dataTime, providerId = "" }) => {
+    // Until its server has been read, only the status knows the database.
+    const old = oldDatabases(ctx).find(({ id }) => id === providerId);
+    if (kind !== "Moved" || databaseKeyOf(old ? firstIdOf(old) : providerId) !== key) return [];
+    return {
+      name,
+      dataTime,
+      cluster: old?.tags[TAG.cluster] ?? ctx.view.clusterId,
+      server: old?.endpoint,
+      time: Date.parse(old?.transfers?.left?.time ?? dataTime),
+      timeline: old && timelineOf(old),
+    };
+  });
 }
 
 function restoredSeries({ view }: Context): SeriesContents[] {
   return view.backups?.unended?.filter((each) => lastRestoreTime([each]) > 0) ?? [];
 }
 
-function flawOf(ctx: Context, point: RestorePoint, all: readonly RestorePoint[]): PointFlaw | undefined {
-  const backupId = backupIdOf(point.name);
-  const backup = ctx.view.backups?.series?.flatMap(({ backups }) => backups).find(({ id }) =>
-    id === backupId
+function wasEmptied({ empty, flaw, timeline }: Point, all: readonly Point[]): boolean {
+  if (!empty || flaw === "otherTenant") return false;
+  return all.some((each) =>
+    each.empty === false && each.flaw !== "otherTenant" &&
+    (timeline === undefined || isInHistory(timeline, each))
   );
-  if (backup === undefined) return undefined;
-  if (point.empty && all.some(isBackupWithData)) return "emptied";
+}
+
+function flawOf(ctx: Context, backup: Backup): Flaw | undefined {
   const others = restoredSeries(ctx).filter(({ databaseKey }) => databaseKey !== backup.databaseKey);
   if (Date.parse(backup.dataTime) < lastRestoreTime(others)) return "predatesRestore";
-  if (point.trialFailedAt !== undefined) return "trialFailed";
+  if (backup.trial?.error !== undefined) return "trialFailed";
   if (backup.obstacle?.needsAdministrator) return "needsAdministrator";
   return backup.database.isRecreated ? "recreated" : undefined;
-}
-
-/**
- * Returns the newest backup that cannot be read or is another tenant's, unless `point` is newer. The backup's time
- * comes from its ID, because its manifest may not be available.
- */
-function closedAfter(
-  ctx: Context,
-  keys: readonly string[],
-  point: RestorePoint | undefined,
-): { name: string; flaw: BackupFlaw } | undefined {
-  const { series = [] } = ctx.view.backups ?? {};
-  const own = series.filter(({ databaseKey }) => keys.includes(databaseKey));
-  // If none of a lost database's backups can be read, nobody knows whose it is.
-  const awaited = lostSeries(ctx).filter((each) => series.includes(each));
-  const unreadable = [...own, ...awaited].flatMap((each) => each.unreadable).map(({ id }) => id);
-  const open = new Set(backupsOf(ctx));
-  const othersBackups = own.flatMap(({ backups }) => backups).filter((each) => !open.has(each));
-  const id = [...unreadable, ...othersBackups.map(({ id }) => id)].sort().at(-1);
-  if (id === undefined || isBefore(Date.parse(timeInBackupId(id)), point)) return undefined;
-  const name = BACKUP_PREFIX + id;
-  if (!unreadable.includes(id)) return { name, flaw: "otherTenant" };
-  return {
-    name,
-    flaw: [...own, ...awaited].some((each) => each.hasNewerFormat) ? "newerFormat" : "unreadable",
-  };
-}
-
-/** Returns when a series last got a backup or a marker, in milliseconds since the epoch, or 0. */
-function lastUse(series: SeriesContents): number {
-  return Math.max(lastBackupTime(series), series.lastMarkerTime);
-}
-
-/** Without a point, only the time 0, which stands for never, is earlier. */
-function isBefore(time: number, point: RestorePoint | undefined): boolean {
-  return time === 0 || (point !== undefined && time < Date.parse(point.dataTime));
 }

@@ -98,7 +98,9 @@ export function restoreAdvice(ctx: Context): string | undefined {
   const advice = point &&
     `To get back the data of ${point.dataTime}, run "${restoreCommand(object, point)}".${caveat}`;
   // A backup that failed its trial may load once the cause is fixed.
-  const doubtful = points.find((each) => each === point || each.trialFailedAt !== undefined);
+  const doubtful = points.find((each) =>
+    each === point || (each.trialFailedAt !== undefined && !each.otherTimeline)
+  );
   if (doubtful === undefined || doubtful === point) return advice;
   const attempt = `To try the backup of ${doubtful.dataTime}, which failed its trial, ` +
     `run "${restoreCommand(object, doubtful)}".`;

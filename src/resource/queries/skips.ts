@@ -13,7 +13,7 @@ import { lastRestoreTime } from "../../backups/series.ts";
 import { isLeftBehind } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
 import { expectedPredecessors, isSkipped, isSkippedInBucket, type Situation } from "../model/choice.ts";
-import type { LostDatabase } from "../model/lost_databases.ts";
+import { type LostDatabase, reportsLostDatabases } from "../model/lost_databases.ts";
 import { isOriginal } from "../model/ownership.ts";
 import { belongsTo, hasSameName } from "../model/predecessors.ts";
 import { incarnationOf } from "../model/resource.ts";
@@ -125,7 +125,7 @@ export function latePredecessors(ctx: Context): readonly Predecessor[] {
  */
 export function lateLostDatabases(ctx: Context): readonly LostDatabase[] {
   const { object } = ctx;
-  if (object.status?.adopted || copyRequestOf(object) !== undefined) return [];
+  if (!reportsLostDatabases(object)) return [];
   const situation = situationOf(ctx);
   return situation.lost.filter((lost) =>
     !isSkipped(lost, situation) && !isRestoredOrReplaced(lost) && !hasRecreated(object, lost)

@@ -134,9 +134,20 @@ export class Storage {
   /** Creates a database with this ID and the fields of another, and returns what the cloud stores. */
   insertLike(
     id: string,
-    { account, name, engine, version, sizeGb, tags, login, clientToken }: CloudRecord,
+    { account, name, engine, version, sizeGb, tags, login, clientToken, createdAt }: CloudRecord,
   ): CloudRecord {
-    this.world.cloud.insert({ id, account, name, engine, version, sizeGb, tags, login, clientToken });
+    this.world.cloud.insert({
+      id,
+      account,
+      name,
+      engine,
+      version,
+      sizeGb,
+      tags,
+      login,
+      clientToken,
+      createdAt,
+    });
     return this.world.cloud.get(id)!;
   }
 

@@ -35,6 +35,7 @@ Deno.test("the status has only the top-level fields that are meant for users", (
     "incarnation",
     "internal",
     "lastHandledReconcile",
+    "latestBackup",
     "lostProviderId",
     "observed",
     "observedGeneration",

@@ -9,7 +9,7 @@ import type { TransferRequest } from "../../../api/transfer_request.ts";
 import { BucketError } from "../../../backups/bucket.ts";
 import { ProviderError, TIMED_OUT } from "../../../providers/provider.ts";
 import { MAX_LINE, oneLine } from "../../../resource/conditions/condition.ts";
-import { recoveryOffer } from "../../../resource/conditions/recovery_advice.ts";
+import { olderTimelineNotices, recoveryOffer } from "../../../resource/conditions/recovery_advice.ts";
 import { headline, kindOf, TRANSFER_WORDS } from "../../../resource/conditions/transfer.ts";
 import { currentRequestId, isUnanswered, MAX_ATTEMPTS, requestOf } from "../../../resource/model/transfer.ts";
 import { backupFacts, backupsOf } from "../../../resource/queries/backups.ts";
@@ -77,9 +77,13 @@ export function checkTransfer(run: OperationRun): Promise<void> {
       const time = timestamp(run.env.clock);
       // The plugin compares the offer with its plan, which it may have made from an older status.
       const ctx = run.stores.context();
+      const notices = [
+        ...ends.source.backup === undefined ? [] : olderTimelineNotices(ctx),
+        ...result.notices,
+      ];
       return await writeTransfer(
         run,
-        { phase: "Checked", ...described, ...result, time, message, sourceBytes: bytes },
+        { phase: "Checked", ...described, ...result, notices, time, message, sourceBytes: bytes },
         recoveryOffer(ctx, newestData(ctx)),
       );
     }

@@ -12,10 +12,13 @@ import {
   isSameDatabase,
   recordedFirstId,
 } from "../../../api/provider_id.ts";
+import { pointNameOf } from "../../../api/restore_points.ts";
 import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
 import { mergeStatus } from "../../../api/status.ts";
 import type { IntentOf } from "../../../api/transfer_request.ts";
 import { databaseKeyOf } from "../../../backups/layout.ts";
+import { latestFirst } from "../../../backups/manifest.ts";
+import { timelineOf } from "../../../backups/timeline.ts";
 import type { NamespaceInfo } from "../../../kube/port.ts";
 import { type Database, isLiveSide, patched } from "../../../providers/database.ts";
 import type { RecoveryPlan } from "../../../providers/provider.ts";
@@ -23,11 +26,12 @@ import { recoveryOffer } from "../../../resource/conditions/recovery_advice.ts";
 import type { Context } from "../../../resource/context.ts";
 import { desiredSpec } from "../../../resource/model/spec.ts";
 import { secretName, usersOf } from "../../../resource/model/users.ts";
-import { backupsOf } from "../../../resource/queries/backups.ts";
+import { backupsOf, ownTimeline } from "../../../resource/queries/backups.ts";
 import { awaitsRecovery, lostBackups } from "../../../resource/queries/loss.ts";
 import { destinationsOf, noDestination } from "../../../resource/queries/move.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { oldDatabases } from "../../../resource/queries/restore_points.ts";
+import { recoveryTimeline } from "../../../resource/queries/timeline_records.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
 import { SecretClient } from "../../connection_secret/client.ts";
 import { decode } from "../../connection_secret/secret.ts";
@@ -62,7 +66,10 @@ export async function planRecovery(
     recovery: {
       from: lost.id,
       generation: nextGeneration(ctx),
-      tags: recoveredTags(run, namespace, lost),
+      tags: {
+        ...recoveredTags(run, namespace, lost),
+        [TAG.timeline]: recoveryTimeline(ctx, lost, pointNameOf(intent)),
+      },
       sizeGb,
       username,
       users: await readUsers(run),
@@ -76,13 +83,18 @@ function lostDatabase(ctx: Context, { database: source }: FoundPoint): Lost {
   const id = object.status?.providerId;
   if (id !== undefined && awaitsRecovery(ctx)) {
     const firstId = recordedFirstId(object) ?? id;
-    const known = [...backupsOf(ctx)?.map(({ database }) => database) ?? [], source];
+    const own = backupsOf(ctx)?.filter(({ database }) =>
+      timelineOf(database).start <= ownTimeline(ctx).start
+    );
+    const known = [...own?.sort(latestFirst).map(({ database }) => database) ?? [], source];
     const { tags } = known.find((each) => isSameDatabase(firstIdOf(each), firstId)) ?? {};
     return { id, tags: { ...tags, ...(firstId !== id && { [TAG.firstId]: firstId }) } };
   }
-  const known = lostBackups(ctx).map(({ database }) => database);
-  const lost = known.find((each) => isSameDatabase(firstIdOf(each), firstIdOf(source))) ?? known[0];
-  if (lost !== undefined) return lost;
+  const known = lostBackups(ctx);
+  const { databaseKey } = known.find((each) => isSameDatabase(firstIdOf(each.database), firstIdOf(source))) ??
+    known[0] ?? {};
+  const [last] = known.filter((each) => each.databaseKey === databaseKey).sort(latestFirst);
+  if (last !== undefined) return last.database;
   throw new OperationError(
     "rejected",
     "The resource has no lost database that it may recover. See its conditions.",
@@ -213,5 +225,6 @@ export function recoveredStatus(ctx: Context, database: Database): ExternalDatab
   const first = object.status?.providerId === undefined
     ? statusWithId(ctx, database, view.provider?.account)
     : {};
-  return mergeStatus(first, { ...recoveryOffer(ctx, undefined), internal: earlierIds(object, database) });
+  const internal = { ...earlierIds(object, database), timeline: database.tags[TAG.timeline] };
+  return mergeStatus(first, { ...recoveryOffer(ctx, undefined), internal });
 }
