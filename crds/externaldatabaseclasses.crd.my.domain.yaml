@@ -723,13 +723,54 @@ spec:
                             format: date-time
                             description: When its last backup began.
                             maxLength: 64
+                          problem:
+                            description: Set if a server has a record of the database that the operator cannot read, so that it may not be lost.
+                            type: string
+                            maxLength: 1024
                         required:
                           - namespace
                           - name
                           - id
                           - paths
                           - lastBackupAt
-                      description: The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into a resource with their name, or replaced.
+                      description: The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into a resource with their name, replaced or taken over.
+                      x-kubernetes-list-type: atomic
+                    takenOver:
+                      description: The clusters outside previousClusters that have the newest data of databases that would otherwise be unrecovered.
+                      maxItems: 20
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          cluster:
+                            type: string
+                            maxLength: 63
+                            description: ID of the cluster.
+                          count:
+                            type: integer
+                            minimum: 1
+                            format: int32
+                            description: Number of databases.
+                          names:
+                            maxItems: 50
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 317
+                            description: The first of them, as namespace/name.
+                            x-kubernetes-list-type: atomic
+                        required:
+                          - cluster
+                          - count
+                          - names
+                      x-kubernetes-list-type: atomic
+                    folders:
+                      description: The folders below the URL that may be a cluster's, except for those in previousClusters. Unset if they are unknown or too many.
+                      maxItems: 200
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 63
                       x-kubernetes-list-type: atomic
                     otherClusters:
                       maxItems: 20

@@ -915,6 +915,9 @@ spec:
                       empty:
                         description: True for a backup of an empty database. It gets no trial.
                         type: boolean
+                      otherTimeline:
+                        description: True for a backup from another branch of the database's history, such as that of a lost cluster that has returned.
+                        type: boolean
                       trial:
                         type: string
                         enum:
@@ -958,7 +961,7 @@ spec:
                   type: string
                   maxLength: 1024
                 recoveryBlock:
-                  description: Set instead of recoveryPoint if clusters outside the class's previousClusters have used the database since its newest restore point.
+                  description: Set instead of recoveryPoint if other clusters may have newer data, or the database's history has forked.
                   type: object
                   properties:
                     clusters:
@@ -967,14 +970,44 @@ spec:
                       items:
                         type: string
                         maxLength: 63
-                      description: IDs of those clusters.
+                      description: IDs of the clusters that may have newer data.
                       x-kubernetes-list-type: atomic
                     point:
                       description: The restore point that kubectl edb recover uses if --ignore-cluster names them all.
                       type: string
                       maxLength: 63
+                    ends:
+                      description: "Set instead of point at a fork: the end of each timeline. The command uses one if --ignore-cluster also rejects the others."
+                      maxItems: 20
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          cluster:
+                            type: string
+                            maxLength: 63
+                            description: ID of the cluster that wrote it.
+                          point:
+                            description: Its restore point, unless that is doubtful.
+                            type: string
+                            maxLength: 63
+                        required:
+                          - cluster
+                      x-kubernetes-list-type: atomic
                   required:
                     - clusters
+                latestBackup:
+                  description: What backup/latest means. Unset if that is the last backup in restorePoints.
+                  type: object
+                  properties:
+                    point:
+                      description: Name of the backup.
+                      type: string
+                      maxLength: 63
+                    problem:
+                      description: Why a person must name a backup instead.
+                      type: string
+                      maxLength: 1024
                 providerState:
                   description: State of the database as reported by the provider.
                   type: string
@@ -1465,6 +1498,31 @@ spec:
                       type: string
                       format: date-time
                       maxLength: 64
+                    lastBackup:
+                      description: The last backup of the database's timeline. While the bucket lacks it, no older one is chosen.
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 63
+                          description: Name of its restore point.
+                        time:
+                          type: string
+                          format: date-time
+                          description: The moment that its data is from.
+                          maxLength: 64
+                        timeline:
+                          type: string
+                          maxLength: 63
+                          description: The database's key in the bucket, and the start of the timeline.
+                      required:
+                        - name
+                        - time
+                        - timeline
+                    timeline:
+                      description: The database's tag db.my.domain/timeline.
+                      type: string
+                      maxLength: 256
                     recreateCount:
                       description: Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.
                       type: integer

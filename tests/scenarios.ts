@@ -66,6 +66,7 @@ import "./scenarios/recovery/lost_server_test.ts";
 import "./scenarios/recovery/recover_command_test.ts";
 import "./scenarios/recovery/skip_backups_test.ts";
 import "./scenarios/recovery/successors_test.ts";
+import "./scenarios/recovery/timelines_test.ts";
 import "./scenarios/reporting/plugin_status_test.ts";
 import "./scenarios/reporting/policies_test.ts";
 import "./scenarios/reporting/progress_test.ts";

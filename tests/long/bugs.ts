@@ -23,6 +23,7 @@ const ROW_SECURITY = "tests/e2e/transfers/row_security_test.ts";
 const PLANS = "tests/simulation/transfers_test.ts";
 const BACKUP_PLANS = "tests/simulation/backups_test.ts";
 const DISASTERS = "tests/simulation/disasters_test.ts";
+const STORIES = "tests/simulation/stories_test.ts";
 const BACKUP_TENANCY = "tests/scenarios/backups/tenancy_test.ts";
 const EMPTY_BACKUPS = "tests/scenarios/backups/empty_test.ts";
 const TRIALS = "tests/scenarios/backups/trials_test.ts";
@@ -878,12 +879,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "recover takes an empty backup although an older one has data": {
     file: "src/resource/queries/recovery_point.ts",
-    edit: ["point.empty && all.some(isBackupWithData)", "false"],
+    edit: ["wasEmptied(each, points)", "false"],
     test: [RECOVER, "backup is empty"],
   },
   "recover passes over an unreadable backup": {
-    file: "src/resource/queries/recovery_point.ts",
-    edit: ["closedAfter(ctx, keys, newest) ??", ""],
+    file: "src/resource/model/evidence.ts",
+    edit: ["...unreadable.map(", "...unreadable.slice(0, 0).map("],
     test: [RECOVER, "is unreadable"],
   },
   "recover takes the backup of a database that was created again": {
@@ -893,8 +894,23 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "recover passes over an unlisted cluster's backup": {
     file: "src/resource/queries/recovery_point.ts",
-    edit: ["later.length === 0", "true"],
+    edit: ["unlistedIn(seriesOf(key))", "unlistedIn([])"],
     test: [DISASTERS, "Git lacks"],
+  },
+  "a resource takes a later backup of an older timeline": {
+    file: "src/resource/model/point_choice.ts",
+    edit: ["points.find((each) => isOn(timeline, each))", "points.at(0)"],
+    test: [STORIES, "a lost region returns"],
+  },
+  "--ignore-cluster loads the older rows of a database that has migrated": {
+    file: "src/resource/model/point_choice.ts",
+    edit: ["by.length > 0", "false"],
+    test: [STORIES, "has migrated"],
+  },
+  "a resource that started empty overlooks an unlisted cluster's backups": {
+    file: "src/resource/model/lost_databases.ts",
+    edit: ["Date.parse(firstBackupAt) < Date.parse(database.createdAt)", "false"],
+    test: [STORIES, "bucket late"],
   },
   "a copy from a backup ends the report of missing data": {
     file: "src/actor/operations/skips.ts",

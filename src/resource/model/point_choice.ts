@@ -131,7 +131,6 @@ function verdictOn(history: History, latest: Timeline, end: Point | undefined): 
   const points = history.points.filter((each) => isInHistory(latest, each));
   const flawed = (flaw: Flaw, name?: string): Verdict => ({ outcome: "flawed", flaw, name, points });
 
-  if (end?.flaw === "future") return flawed("future", end.name);
   if (own && lastBackup && lastBackup.time <= now && lacks(history, own, lastBackup)) {
     return flawed("missing", lastBackup.name);
   }
@@ -144,11 +143,15 @@ function verdictOn(history: History, latest: Timeline, end: Point | undefined): 
   if (rivals.length > 0) {
     return { outcome: "forked", ends: [end, ...rivals.flatMap((each) => endOf(history, each) ?? [])] };
   }
+  // A flaw comes last, because its advice would hide a takeover or a fork.
   const { flaw, name } = unreadableRival(history, latest) ?? end;
   return flaw === undefined ? { outcome: "chosen", point: end } : flawed(flaw, name);
 }
 
-/** Returns a timeline's end. A later point whose timeline is unknown may belong to it, and so takes its place. */
+/**
+ * Returns a timeline's end. A later point whose timeline is unknown may belong to it, and so takes its place.
+ * A backup that is dated in the future has the `time` at which the bucket wrote it, so a later one replaces it.
+ */
 function endOf({ points, now }: History, timeline: Timeline): Point | undefined {
   const known = points.find((each) => isOn(timeline, each)) ??
     points.find((each) => isOrigin(timeline, each));

@@ -165,7 +165,7 @@ lossTest(
 );
 
 lossTest(
-  "a previous cluster's backups stay, and this one keeps their trial and end marker",
+  "a previous cluster's backups stay, and this one takes its own and keeps the end marker",
   async (rig, backup) => {
     const { world, bucket } = rig;
     rig.edit({ recoveryWindow: "0s" });
@@ -174,7 +174,7 @@ lossTest(
     const before = folder(rig, FIRST);
     rig.configure({}, { recovery: { previousClusters: [FIRST] } });
     rig.start();
-    assertEquals(await rig.verified(), backup);
+    assert(await rig.verified() !== backup);
     const started = rig.jobs.started;
     await world.run(LIST);
     assertEquals([bucket.having(FILES.trial).length, rig.jobs.started], [1, started]);

@@ -3,11 +3,19 @@
  *
  * @module
  */
-import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
+import {
+  assertEquals,
+  assertNotEquals,
+  assertNotMatch,
+  assertRejects,
+  assertStringIncludes,
+} from "@std/assert";
 import { DISMISSAL, END_MARKER } from "../../../src/backups/layout.ts";
 import { FORMAT } from "../../../src/backups/manifest.ts";
+import { restore } from "../../../src/plugin/commands/restore.ts";
+import { runPlugin } from "../../support/plugin.ts";
 import { backupsIn } from "../../support/points.ts";
-import { exitsWith, lossTest } from "../recovery/loss_rig.ts";
+import { exitsWith, follow, lossTest } from "../recovery/loss_rig.ts";
 import { type BackupRig, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
 /** Returns the bucket key of each kind of document that has a format version. */
@@ -83,3 +91,35 @@ lossTest(
     assertEquals([rig.status().providerId, rig.open()], [lost, ["a"]]);
   },
 );
+
+lossTest("backup/latest is refused if the newest backup has a newer format", async (rig, older) => {
+  await rig.ask({ kind: "Backup" });
+  const newest = rig.stored().at(-1)!;
+  upgrade(rig, newest, rig.fileOf(newest, "manifest"));
+  await rig.world.run(LIST);
+  const restoring = () => runPlugin(rig.world, restore, "orders --from=backup/latest --yes");
+  const { message } = await assertRejects(restoring, Error, newest);
+  assertEquals(await follow(rig, message), older);
+});
+
+lossTest("a retained database whose record has a newer format is not taken for lost", async (rig) => {
+  const id = rig.status().providerId!;
+  rig.edit({ deletionPolicy: "Retain" });
+  await rig.world.delete("orders");
+  rig.transfers.servers.newerRecords.add(id);
+  await rig.world.run(SWEEP);
+  for (const text of [await exitsWith(1, rig), JSON.stringify(rig.classes.get("gold")!.status!.conditions)]) {
+    assertStringIncludes(text, "upgrade the operator");
+    assertNotMatch(text, /\brm\b/);
+  }
+  rig.transfers.servers.newerRecords.clear();
+  await exitsWith(0, rig);
+});
+
+lossTest("a live database whose record has a newer format keeps asking for the upgrade", async (rig) => {
+  rig.transfers.servers.newerRecords.add(rig.status().providerId!);
+  await rig.world.run(4 * SWEEP);
+  for (const type of ["Ready", "Synced"] as const) {
+    assertStringIncludes(rig.world.message("orders", type), "upgrade the operator");
+  }
+});

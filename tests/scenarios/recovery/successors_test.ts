@@ -38,7 +38,7 @@ lossTest("recover takes nothing until the class lists the cluster with the newes
   assertStringIncludes(rig.status().recoveryProblem!, `"${second}" (20`);
   assertNotMatch(output, /"kubectl (patch|edb recover|edb restore)/);
   assertEquals([rig.status().recoveryPoint, loaded(rig)], [undefined, undefined]);
-  await exitsWith(1, rig, "--ignore-cluster=another");
+  await exitsWith(1, rig, `--ignore-cluster=${rig.world.kube.previousClusters[0]}`);
   await assertRejects(() => runPlugin(rig.world, restore, "orders --from=backup/latest --yes"));
   rig.list(0, 1);
   await exitsWith(0, rig);

@@ -12,6 +12,7 @@ export interface Flags {
   readonly workers: number;
   readonly shrink?: boolean;
   readonly exhaustive?: boolean;
+  readonly timelines?: boolean;
   readonly sample: number;
   readonly coverage?: boolean;
   readonly strict?: boolean;
@@ -55,6 +56,7 @@ export function parseFlags(args: readonly string[]): Flags {
       "--exhaustive",
       "instead of seeds, combine every crash point of short scripts with one other fault",
     )
+    .option("--timelines", "let each seed play failovers and migrations between several clusters")
     .option("--sample <n>", "with --exhaustive: about one schedule in n", integerAtLeast(1), 1)
     .option("--coverage", "print the actions, states, transitions and reasons that occurred")
     .option(

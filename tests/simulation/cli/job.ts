@@ -14,6 +14,7 @@ export type Job =
     readonly count: number;
     readonly pins: Pins;
     readonly digests: boolean;
+    readonly timelines: boolean;
   }
   | { readonly kind: "schedules"; readonly group: number; readonly sample: number };
 
@@ -25,6 +26,6 @@ export function nameOf(job: Job): string {
 
 export async function runJob(job: Job): Promise<Batch> {
   if (job.kind === "schedules") return await runGroup(job.group, job.sample);
-  const { from, count, pins, digests } = job;
-  return await runSeeds(from, count, { pins, digests });
+  const { from, count, pins, digests, timelines } = job;
+  return await runSeeds(from, count, { pins, digests, timelines });
 }

@@ -7,11 +7,10 @@
  */
 import { exitCodeOf } from "../../../tools/flags.ts";
 import { printLine } from "../../../tools/output.ts";
-import { type Batch, Tally } from "../harness/batch.ts";
+import { type Batch, planOf, replayCommand, Tally } from "../harness/batch.ts";
 import { coverageGaps, formatCoverage } from "../harness/coverage.ts";
 import { sampledGroups } from "../harness/exhaustive.ts";
-import { drawPlan } from "../harness/plans/generate.ts";
-import { pinFlags, pinned } from "../harness/plans/pins.ts";
+import { pinned } from "../harness/plans/pins.ts";
 import type { Plan } from "../harness/plans/plan.ts";
 import { runAndCompare } from "../harness/run.ts";
 import { shrink } from "../harness/shrink.ts";
@@ -34,7 +33,7 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const { plan, seed, pins } = flags;
   if (plan !== undefined) return await replay(pinned(JSON.parse(await readPlan(plan)), pins), flags);
-  if (seed !== undefined) return await replay(pinned(drawPlan(seed), pins), flags);
+  if (seed !== undefined) return await replay(planOf(seed, flags), flags);
   return await campaign(flags);
 }
 
@@ -57,11 +56,11 @@ async function replay(plan: Plan, flags: Flags): Promise<number> {
   );
   if (result.violation === undefined) return 0;
   printLine(`VIOLATION of ${result.violation.oracle}: ${result.violation.what}`);
-  if (flags.seed !== undefined) printLine(`  deno task simulate --seed ${flags.seed}${pinFlags(flags.pins)}`);
+  if (flags.seed !== undefined) printLine(`  ${replayCommand(flags.seed, flags)}`);
   return 1;
 }
 
-function jobsOf({ exhaustive, sample, seeds, from, pins, digests = false }: Flags): Job[] {
+function jobsOf({ exhaustive, sample, seeds, from, pins, digests = false, timelines = false }: Flags): Job[] {
   if (exhaustive) return sampledGroups(sample).map((group) => ({ kind: "schedules", group, sample }));
   return Array.from({ length: Math.ceil(seeds / BATCH) }, (_, n) => ({
     kind: "seeds",
@@ -69,6 +68,7 @@ function jobsOf({ exhaustive, sample, seeds, from, pins, digests = false }: Flag
     count: Math.min(BATCH, seeds - n * BATCH),
     pins,
     digests,
+    timelines,
   }));
 }
 

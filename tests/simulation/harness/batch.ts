@@ -2,7 +2,8 @@
 import { Coverage } from "./coverage.ts";
 import { drawPlan } from "./plans/generate.ts";
 import { pinFlags, pinned, type Pins } from "./plans/pins.ts";
-import type { Plan } from "./plans/plan.ts";
+import { EMPTY_PLAN, type Plan } from "./plans/plan.ts";
+import { drawStory } from "./plans/stories.ts";
 import { runAndCompare, type RunOptions, type RunResult, type Violation } from "./run.ts";
 
 /** A run that violated an invariant. */
@@ -82,15 +83,26 @@ export interface SeedsOptions extends RunOptions {
   readonly pins?: Pins;
   /** Whether to hash each trace. @default false */
   readonly digests?: boolean;
+  /** Whether a seed stands for a story with several clusters. @default false */
+  readonly timelines?: boolean;
+}
+
+/** Returns the plan that a seed stands for. */
+export function planOf(seed: number, { pins = {}, timelines }: SeedsOptions): Plan {
+  return timelines ? { ...EMPTY_PLAN, seed, story: drawStory(seed) } : pinned(drawPlan(seed), pins);
+}
+
+/** Returns the command that runs a seed again. */
+export function replayCommand(seed: number, { pins = {}, timelines }: SeedsOptions): string {
+  return `deno task simulate --seed ${seed}${timelines ? " --timelines" : pinFlags(pins)}`;
 }
 
 /** Runs `count` seeds starting at `from`. */
 export async function runSeeds(from: number, count: number, options: SeedsOptions = {}): Promise<Batch> {
-  const { pins = {}, digests = false, ...run } = options;
+  const { digests = false, ...run } = options;
   const tally = new Tally();
   for (let seed = from; seed < from + count; seed++) {
-    const replay = `deno task simulate --seed ${seed}${pinFlags(pins)}`;
-    const plan = pinned(drawPlan(seed), pins);
+    const [plan, replay] = [planOf(seed, options), replayCommand(seed, options)];
     await tally.run({ name: `seed ${seed}`, seed, replay }, plan, { ...run, digest: digests });
   }
   return tally.batch;

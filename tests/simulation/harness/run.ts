@@ -1,5 +1,6 @@
 /** Runs one plan under the oracles, which are the checks of the operator's invariants. @module */
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { Regions, withRegions } from "../../support/transfers/regions.ts";
 import { Coverage } from "./coverage.ts";
 import { checkOperatorConvergence, FinalPhases } from "./oracles/final_phases.ts";
 import { comparable, differences, type Outcome, Outcomes, withoutFaults } from "./oracles/outcomes.ts";
@@ -10,6 +11,7 @@ import { perform } from "./world/actions.ts";
 import { Administrator } from "./world/administrator.ts";
 import { drive } from "./world/event_loop.ts";
 import { PlannedWorld, type WorldObserver, type WorldOptions } from "./world/planned_world.ts";
+import { StoryPlayer } from "./world/story_player.ts";
 
 export interface Violation {
   /** An invariant from docs/concepts/safety.md, such as S1, or the name of a narrower check. */
@@ -57,6 +59,7 @@ const MAX_STEPS = 400_000;
 
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const trace = new Trace(options.trace ?? false, options.digest ?? true);
+  if (plan.story !== undefined) return await runStory(plan.story, trace);
   let violation: Violation | undefined;
   const { only } = options;
   const fail = (oracle: string, what: string) => {
@@ -157,6 +160,36 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
   };
 }
 
+async function runStory(story: NonNullable<Plan["story"]>, trace: Trace): Promise<RunResult> {
+  const [regions, coverage] = [new Regions(), new Coverage()];
+  let violation: Violation | undefined;
+  const fail = (oracle: string, what: string) => {
+    violation ??= { oracle, what, at: regions.clock.monotonic() };
+  };
+  await withRegions(async () => {
+    const player = new StoryPlayer(regions, fail);
+    await player.begin();
+    for (const step of story) {
+      if (violation !== undefined) return;
+      regions.trace.push(JSON.stringify(step));
+      await player.play(step).catch((error: unknown) => fail("simulation", String(error)));
+      coverage.add("actions", step.do);
+      for (const line of regions.trace.splice(0)) trace.add(regions.clock.monotonic(), "admin", line);
+    }
+  }, regions);
+  return {
+    violation,
+    trace: trace.lines,
+    digest: trace.digest,
+    steps: story.length,
+    calls: 0,
+    coverage: coverage.counts,
+    ms: regions.clock.monotonic(),
+    convergedAfterMs: undefined,
+    outcomes: new Map(),
+  };
+}
+
 function describe({ metadata, status }: ExternalDatabase): string {
   const conditions = (status?.conditions ?? []).map((c) =>
     `${c.type} ${c.status}/${c.reason} ${JSON.stringify(c.message)}`
@@ -175,7 +208,7 @@ function describe({ metadata, status }: ExternalDatabase): string {
 /** Runs a plan, then reruns it without faults where possible. Different final states are a violation. */
 export async function runAndCompare(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const result = await runPlan(plan, options);
-  const script = result.violation === undefined ? withoutFaults(plan) : undefined;
+  const script = result.violation === undefined && !plan.story ? withoutFaults(plan) : undefined;
   if (script === undefined) return result;
   const baseline = await runPlan(script, { ...options, trace: false, digest: false });
   const count = (word: string) => {

@@ -56,7 +56,7 @@ export class FakeBucket {
   #versions = 0;
   #neighbor: string | undefined;
 
-  constructor(private readonly clock: Clock, readonly objects = new Map<string, StoredObject>()) {}
+  constructor(private readonly clock: Clock, public objects = new Map<string, StoredObject>()) {}
 
   /** Returns the same objects for a second cluster, with its own faults, requests and listeners. */
   sharedWith(cluster: string): FakeBucket {

@@ -17,6 +17,8 @@ import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { type Clock, LONG_AGO } from "../../../src/util/clock.ts";
 import { aroundChanges } from "../provider_calls.ts";
 
+const NEWER_RECORD = "The record has format 2. Ask an administrator to upgrade the operator";
+
 /** A database server. Unlike a real one, it creates a database of any version, so `version` matters only to a move. */
 export class Server {
   version = "14.2";
@@ -89,7 +91,9 @@ export class Server {
 
 /** The servers of one cloud. Without any, the cloud keeps its own IDs and reports no servers. */
 export class Servers {
-  readonly all: readonly Server[];
+  readonly all: Server[];
+  /** The IDs of the databases whose record a later version of the operator wrote. */
+  readonly newerRecords = new Set<string>();
   /** The server that each client token was sent to. */
   readonly #placed = new Map<string | undefined, Server>();
 
@@ -124,6 +128,9 @@ export class Servers {
   reach(id: string): void {
     const server = this.of(id);
     if (server?.isUp === false) throw server.outage;
+    if (this.newerRecords.has(id)) {
+      throw new ProviderError("retryable", NEWER_RECORD, { code: "InvalidResponse" });
+    }
   }
 
   /** Makes a provider report the servers, and fail for a database whose server is down. */
@@ -185,10 +192,15 @@ export class Servers {
       return { items: [], unreadable, nextPageToken };
     }
     const page = await inner.list({ ...options, pageToken });
-    const items = page.items.filter(({ id }) => serverOf(id) === server.identity);
+    const here = page.items.filter(({ id }) => serverOf(id) === server.identity);
+    const { items = [], newer = [] } = Object.groupBy(
+      here,
+      ({ id }) => this.newerRecords.has(id) ? "newer" : "items",
+    );
+    const unreadable = newer.map(({ id, tags }) => ({ id, tags, message: NEWER_RECORD }));
     if (page.nextPageToken !== undefined) {
-      return { items, nextPageToken: `${position} ${page.nextPageToken}` };
+      return { items, unreadable, nextPageToken: `${position} ${page.nextPageToken}` };
     }
-    return { items, completedServer: server.identity, nextPageToken };
+    return { items, unreadable, completedServer: server.identity, nextPageToken };
   }
 }

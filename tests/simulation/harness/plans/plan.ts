@@ -10,6 +10,7 @@ import type { CloudSettings } from "../../../../src/providers/simulated/settings
 import type { KubeVerb } from "../../../support/kube/api.ts";
 import { HEALTHY_CLUSTER, type KubeFaults } from "../../../support/kube/faults.ts";
 import type { BucketFault } from "../../../support/transfers/bucket.ts";
+import type { Step } from "./stories.ts";
 
 export const OUTAGES = [
   "unavailable",
@@ -222,6 +223,8 @@ export interface CrashPoint {
 }
 
 export interface Plan {
+  /** If set, the run plays only this, with several clusters. */
+  readonly story?: readonly Step[];
   readonly seed: number;
   readonly replicas: 1 | 2;
   /** Enables leader election. Defaults to true with two replicas. */
