@@ -110,6 +110,7 @@ export const REASONS = {
   DatabaseFailed: ["Ready", "Synced"],
   DatabaseStopped: ["Ready", "Synced"],
   StorageFull: ["Ready", "Synced"],
+  ServerReadOnly: ["Ready"],
   UpdateFailed: ["Synced"],
   DeleteFailed: ["Ready", "Synced"],
   DeletionProtected: ["Ready", "Synced"],

@@ -48,7 +48,7 @@ export async function removeServer(invocation: Invocation): Promise<void> {
   if (isLast) print(`The class does nothing until it has a server. Run "${add}".`);
 }
 
-/** Throws if the server responds and has Ready resources, unless `--confirm` repeats its address. */
+/** Throws if the server responds and has resources in service, unless `--confirm` repeats its address. */
 async function requireLost(
   invocation: Invocation,
   { classes }: EditableSecret,
@@ -64,14 +64,16 @@ async function requireLost(
     if (!reachable || isStandby(address, servers)) return [];
     return (await kubectl.listAll()).filter(({ status: { className, providerId = "", conditions } = {} }) =>
       classes.some(({ metadata }) => metadata.name === className) && serverOf(providerId) === identity &&
-      conditions?.some(({ type, status }) => type === "Ready" && status === "True")
+      conditions?.some(({ type, status, reason }) =>
+        type === "Ready" && (status === "True" || reason === "ServerReadOnly")
+      )
     );
   };
   if ((await readyResources(await kubectl.databaseClass(name))).length === 0) return;
   // The server can have failed since the operator last checked it.
   const ready = await readyResources(await refreshClass(invocation));
   if (ready.length === 0) return;
-  throw new DetailedError(`${address} responds, and these resources on it are Ready:`, [
+  throw new DetailedError(`${address} responds, and these resources on it are in service:`, [
     ...ready.map((each) => `  ${nameOf(each)}`),
     "A recovery would give them older data while this server still takes writes. Nothing was changed.",
     `If it is the right server, turn it off first, or add --confirm=${address}`,

@@ -63,6 +63,11 @@ export function unreadiness(database: ExternalDatabase): string | undefined {
   return currentCondition(database, "Ready")?.status === "True" ? undefined : problemOf(database);
 }
 
+/** Returns whether the resource would be ready if its server were not read-only. */
+export function isReadOnly(database: ExternalDatabase): boolean {
+  return currentCondition(database, "Ready")?.reason === "ServerReadOnly";
+}
+
 /** Says why the resource is not ready and synced. Returns `undefined` if it is. */
 export function problemOf(database: ExternalDatabase): string | undefined {
   const conditions = ["Synced", "Ready"].map((type) => currentCondition(database, type));

@@ -9,7 +9,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { TransferIntent } from "../../api/transfer_request.ts";
 import type { Invocation } from "../invocation.ts";
 import { chooseBackup } from "./chosen_backup.ts";
-import { requirePostgres, unreadiness } from "../cluster/resource.ts";
+import { isReadOnly, requirePostgres, unreadiness } from "../cluster/resource.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
 import { choiceTable } from "../status/points.ts";
 import { DetailedError } from "../terminal/detailed_error.ts";
@@ -70,7 +70,9 @@ function chosenCopy(invocation: Invocation, target: ExternalDatabase, source: Ex
         kubectlCommand(invocation, `edb restore ${copy} --from=${name}`),
     );
   }
-  if (unreadiness(source)) throw new Error(`${copy} is not ready. ${unreadiness(source)}`);
+  if (unreadiness(source) && !isReadOnly(source)) {
+    throw new Error(`${copy} is not ready. ${unreadiness(source)}`);
+  }
   if (!isItsCopy) warn(`${copy} is not a copy of ${name}.`);
   // Some SQL objects may have been left out when the copy was made, so the restore would lack them too.
   // Repeat the warnings that name them.

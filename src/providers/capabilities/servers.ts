@@ -27,6 +27,8 @@ export interface ServerStatus {
   readonly endpointProblem?: ServerStatus["problem"];
   /** Why the server takes no new databases, although its databases are usable. Names the server and the fix. */
   readonly closed?: string | undefined;
+  /** Why applications cannot write, although the operator can. Such a server is also `closed`. */
+  readonly readOnly?: string | undefined;
   /** Whether it is `closed` only because it has taken the address of a server that is gone. */
   readonly takesRecoveries?: boolean | undefined;
   /** Whether the server's URL has `cordoned=true`, so that it gets only copies of its own databases. */

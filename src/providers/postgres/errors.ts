@@ -83,6 +83,15 @@ export function classifySqlState(state: string): ProviderErrorClass {
   return CLASSES.find(([pattern]) => pattern.test(state))?.[1] ?? "rejected";
 }
 
+/**
+ * Returns the class of a server's error, and the advice for it. A tenant's code can raise any hint, but cannot choose
+ * the routine. CREATE DATABASE reports some lasting faults of a template as internal errors.
+ */
+function interpret({ routine, hint }: Error & { routine?: string; hint?: string }, state: string) {
+  if (routine !== "createdb") return { errorClass: classifySqlState(state), hint: HINTS[state] };
+  return { errorClass: state === "XX000" ? "rejected" : classifySqlState(state), hint: hint ?? HINTS[state] };
+}
+
 /** Converts any error to a {@linkcode ProviderError}. An error from `beforeSend` is returned unchanged. */
 export function asProviderError(call: Call, error: unknown): unknown {
   if (error instanceof ProviderError || call.isFence(error)) return error;
@@ -96,11 +105,11 @@ export function asProviderError(call: Call, error: unknown): unknown {
   }
   const state = sqlState(error);
   if (state !== undefined && error instanceof Error) {
-    const hint = HINTS[state];
-    const text = `${printable(error.message)}${hint === undefined ? "" : ` (${hint})`}`;
+    const { errorClass, hint } = interpret(error, state);
+    const text = `${printable(error.message)}${hint === undefined ? "" : ` (${printable(hint)})`}`;
     const ended = endsSession(state);
     const code = state === QUERY_CANCELED ? TIMED_OUT : state;
-    return new ProviderError(ended ? lost : classifySqlState(state), text, { code, cause: error });
+    return new ProviderError(ended ? lost : errorClass, text, { code, cause: error });
   }
   const why = error instanceof Error ? printable(error.message, 160) : "unknown error";
   const what = call.sent ? "connection lost" : "cannot connect";

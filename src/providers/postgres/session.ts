@@ -67,12 +67,14 @@ const SETTINGS = [
   "search_path=pg_catalog",
   "role=none",
   "lock_timeout=500", // A tenant can hold the catalog rows of its role and its database for as long as it likes.
-  "default_transaction_read_only=off",
   "client_min_messages=error",
   "local_preload_libraries=",
   "jit=off", // Many objects make a catalog query look costly, but compiling it takes longer than running it.
   "plan_cache_mode=force_generic_plan", // By default, the first five runs of a prepared query are planned anew.
 ];
+
+/** Lets the operator change passwords, delete and move databases while a server is read-only by default. */
+const READ_WRITE = "default_transaction_read_only=off";
 
 type Work<T> = (session: Session) => Promise<T>;
 
@@ -176,6 +178,8 @@ export class ServerPool {
   });
   /** Resolves when the connections that `#disconnect` gave up are closed. */
   #disconnected: Promise<unknown> = Promise.resolve();
+  /** The connections that have {@linkcode READ_WRITE}. */
+  readonly #writable = new WeakSet<PoolClient>();
   #encrypted = false;
   #closed = false;
 
@@ -282,6 +286,8 @@ export class ServerPool {
     const session = new Session(this, client, call, this.options.onStatement, database, inStore);
     let clean = false;
     try {
+      if (!("user" in this.target) && !this.#writable.has(client)) await client.query(`SET ${READ_WRITE}`);
+      this.#writable.add(client);
       const result = await work(session);
       clean = true;
       return result;
@@ -354,13 +360,16 @@ export class ServerPool {
     const { address, timeoutMs } = this.options;
     // @ts-types="@types/pg"
     const { default: pg } = await import("pg");
+    // A startup option would hide the server's default, which the operator reads. A tenant's code could reset a SET.
+    const isTenant = "user" in this.target;
+    const settings = isTenant ? [...SETTINGS, READ_WRITE] : SETTINGS;
     const pool = new pg.Pool({
       host: address.host,
       port: address.port,
       user: address.user,
       ...(address.password === undefined ? {} : { password: address.password }),
       ...this.target,
-      ...("user" in this.target ? { Client: limited(pg.Client, tls) } : {}),
+      ...(isTenant ? { Client: limited(pg.Client, tls) } : {}),
       ssl: tls && tlsOptions(address),
       max: POOL_SIZE,
       idleTimeoutMillis: POOL_IDLE_MS,
@@ -368,7 +377,7 @@ export class ServerPool {
       query_timeout: timeoutMs + 1_000, // Let the call's timeout fire first.
       statement_timeout: statementMs(timeoutMs),
       idle_in_transaction_session_timeout: IDLE_SECONDS * 1_000,
-      options: SETTINGS.map((setting) => `-c ${setting}`).join(" "),
+      options: settings.map((setting) => `-c ${setting}`).join(" "),
       application_name: "externaldatabase-operator",
       keepAlive: true,
       allowExitOnIdle: true,

@@ -61,6 +61,8 @@ export interface SqlServerInfo extends Partial<Findings> {
   readonly release: Release;
   /** See {@linkcode ServerStatus.boot}. */
   readonly boot?: string | undefined;
+  /** See {@linkcode ServerStatus.readOnly}. */
+  readonly readOnly?: string | undefined;
   /** Whether the server refuses applications that do not use TLS. Undefined if that is not known. */
   readonly tlsOnly?: boolean | undefined;
 }
@@ -172,11 +174,19 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
       problem: problem && { errorClass: problem.errorClass, message: problem.message },
       ...(this.hanging && { isHanging: true }),
       endpointProblem: this.endpointCheck.down ? { errorClass: "retryable", message } : undefined,
-      closed: info?.setupProblem && `Server ${address} takes no new databases: ${info.setupProblem}`,
+      closed: (info?.setupProblem && `Server ${address} takes no new databases: ${info.setupProblem}`) ??
+        info?.readOnly,
+      ...(info?.readOnly && { readOnly: info.readOnly }),
       ...(this.address.cordoned && { cordoned: true }),
       fault,
       spare,
     };
+  }
+
+  /** Throws `rejected` if the server was read-only when it last responded. */
+  requireWritable(): void {
+    const message = this.#info?.readOnly;
+    if (message !== undefined) throw new ProviderError("rejected", message, { code: "ServerReadOnly" });
   }
 
   /** `host:port`, for messages. */
@@ -513,7 +523,7 @@ export class ServerSet<S extends SqlServer> {
     const { tokenUnused, placement } = call.options;
     const servers = await this.current();
     const suspect = (server: S) =>
-      server.info === undefined || server.problem !== undefined || server.info.setupProblem !== undefined ||
+      server.info === undefined || server.problem !== undefined || server.status.closed !== undefined ||
       (tokenUnused === true && servers.length > 1 &&
         (server.satisfies(version, engine) || standIns(servers, wanted).length > 0));
     await this.#refresh(servers.filter(suspect));

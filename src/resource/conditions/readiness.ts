@@ -26,7 +26,7 @@ import { pollMs, unreadAt } from "../queries/deadlines.ts";
 import { mayBeShown, observationOf, presentDatabase, quotedId } from "../queries/observation.ts";
 import { sourceRead } from "../queries/password_source.ts";
 import { DUE_AT } from "../queries/secret_operations.ts";
-import { endpointOf, endpointProblem, serverProblem } from "../queries/servers.ts";
+import { endpointOf, endpointProblem, readOnlyServer, serverProblem } from "../queries/servers.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { SECRET_OPERATIONS } from "../vocabulary.ts";
 import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
@@ -65,7 +65,7 @@ export function readiness(ctx: Context, otherwise: ConditionValue, periodMs = po
   const isFirstRollout = !ctx.object.status?.internal?.wasReady;
   return secretCondition(ctx, otherwise) ??
     (isFirstRollout ? userSecretCondition(ctx, otherwise) : undefined) ??
-    endpointProblem(ctx) ?? ready;
+    endpointProblem(ctx) ?? readOnlyServer(ctx) ?? ready;
 }
 
 /** Returns why one of `spec.users` cannot log in with its Secret, if one cannot. */

@@ -234,6 +234,13 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     user: "Set `spec.sizeGb` above `status.observed.sizeGb`.",
     commands: [`${PATCH} '{"spec":{"sizeGb":40}}'`],
   },
+  ServerReadOnly: {
+    actionBy: "user",
+    means: "The PostgreSQL server is read-only by default, so applications cannot write.",
+    operator:
+      "Puts no new data there. Still backs up, copies, moves and deletes the database, and changes passwords.",
+    user: "Ask an administrator to follow the message. The status updates automatically.",
+  },
   UpdateFailed: {
     actionBy: "user",
     means: "An update was rejected or got no response.",

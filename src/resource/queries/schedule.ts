@@ -16,6 +16,7 @@ import { backupDueAt, diskFullWaitEndsAt, migrationWaitEndsAt, trialDueAt } from
 import { backupFacts, whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
+import { serverView } from "./servers.ts";
 
 /** The longest delay after a failure, in milliseconds, unless the class's interval is shorter. */
 const MAX_RETRY_MS = 3_600_000;
@@ -83,7 +84,7 @@ function scheduleOf(ctx: Context): Scheduled[] {
   );
   const trial = plan(
     "Trial",
-    trialDueAt(ctx, facts, backups.settings),
+    serverView(ctx.view, database.id)?.readOnly ? NEVER : trialDueAt(ctx, facts, backups.settings),
     diskFullWaitEndsAt(ctx, facts, backups.settings),
   );
   if (backups.limitProblem !== undefined) return [trial];

@@ -96,6 +96,12 @@ export function endpointProblem(ctx: Context): ConditionValue | undefined {
   return problem && no("ProviderUnavailable", `${problem.message}.`);
 }
 
+/** Returns `Ready` if applications cannot write to the resource's server. Like an outage, it fails no deployment. */
+export function readOnlyServer({ object, view }: Context): ConditionValue | undefined {
+  const message = serverView(view, object.status?.providerId ?? "")?.readOnly;
+  return message === undefined ? undefined : { ...no("ServerReadOnly", message), retrying: true };
+}
+
 /** Returns the listed server that holds, or would hold, the database with this ID. */
 export function serverView({ servers }: View, id: string): ServerView | undefined {
   return servers?.find(({ identity, spare }) => identity === serverOf(id) && !spare);
@@ -130,7 +136,10 @@ export function noOpenServer({ servers }: View): string | undefined {
 /** Returns why the database to adopt is on a server that takes no new databases, if it is. */
 export function adoptionRefusal(ctx: Context): string | undefined {
   const target = adoptionTarget(ctx);
-  return target && ctx.view.servers?.find(({ identity }) => identity === serverOf(target))?.closed;
+  if (target === undefined) return undefined;
+  const { closed, readOnly } = ctx.view.servers?.find(({ identity }) => identity === serverOf(target)) ?? {};
+  // An adoption or an undelete adds no data, and only a resource can take its database off a read-only server.
+  return closed === readOnly ? undefined : closed;
 }
 
 /** Only a poll shows whether a server has replaced another, or holds the database of an earlier resource. */

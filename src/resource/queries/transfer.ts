@@ -48,7 +48,7 @@ import { awaitsRecovery, isLostWithRecord } from "./loss.ts";
 import { destinationOutage, moveObstacle } from "./move.ts";
 import { presentDatabase } from "./observation.ts";
 import { awaitedScheduledTurns } from "./schedule.ts";
-import { serverProblem } from "./servers.ts";
+import { serverProblem, serverView } from "./servers.ts";
 import { classLimit, suspensionOf, transferSuspensionOf } from "./suspension.ts";
 
 const NOT_GONE =
@@ -187,8 +187,14 @@ export function interruptionOf(ctx: Context, transfer: OpenTransfer): Interrupti
   if (isCommitted(transfer)) return undefined;
   const cancellation = cancellationOf(ctx, transfer);
   if (cancellation !== undefined) return { next: "Canceled", message: cancellation };
-  const failure = destinationOutage(ctx, transfer) ?? exceededLimit(ctx, transfer);
+  const failure = destinationOutage(ctx, transfer) ?? readOnlyTarget(ctx, transfer) ??
+    exceededLimit(ctx, transfer);
   return failure === undefined ? undefined : { next: "Failed", message: failure };
+}
+
+/** The load may be what fills the disk. A running copy or trial goes on, because the operator would repeat it unasked. */
+function readOnlyTarget({ view }: Context, { kind, target }: OpenTransfer): string | undefined {
+  return ["Restore", "Move", "Recovery"].includes(kind) ? serverView(view, target)?.readOnly : undefined;
 }
 
 function cancellationOf(ctx: Context, { kind, request, source, target }: OpenTransfer): string | undefined {

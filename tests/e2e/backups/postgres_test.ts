@@ -5,9 +5,10 @@ import { ALTERNATE, READER, WRITER } from "../../support/logins.ts";
 import { CALL, failure, waitFor } from "../../support/provider_calls.ts";
 import { newCopy } from "../postgres/copies.ts";
 import { newImport } from "../postgres/restores.ts";
-import { leftovers, newServer, OPERATOR, providerOn, sql, STORE } from "../postgres/support.ts";
+import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "../postgres/support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
 import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
+import { findings, fixIn } from "../support/managed.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
 import { assertRefused } from "../support/refusals.ts";
@@ -519,3 +520,80 @@ withLive(
     assertEquals([await isRecreated(), await db.rows()], [false, [1]]);
   },
 );
+
+withLive(
+  "a restore warns of an administrator's routine in only its source, or only the live database",
+  async (db, _, provider) => {
+    const warnings = async ({ description }: Kept) => {
+      const { details } = await provider.transfers.backupSource(description).describe(CALL);
+      const request = await db.accept({ id: db.id, owner: db.owner });
+      const { notices } = await provider.transfers.target(request).check(details, CALL);
+      await db.end(request);
+      return notices.join();
+    };
+    await db.sql("CREATE FUNCTION own() RETURNS int SECURITY DEFINER RETURN 1; CREATE VIEW v AS TABLE t");
+    const before = await db.backUp();
+    assertEquals(await warnings(before), "");
+    await db.admin('CREATE FUNCTION "Look up"(text) RETURNS int SECURITY DEFINER RETURN 1');
+    assertMatch(await warnings(before), /Look up/);
+    const after = await db.backUp();
+    await db.admin(fixIn((await db.copy()).notices[0]).join("; "));
+    assertEquals(await warnings(before), "");
+    assertMatch(await warnings(after), /Look up/);
+  },
+);
+
+Deno.test("a template with an outdated collation version is named, with the cure", async () => {
+  await using server = await newServer(15);
+  await sql(
+    server,
+    "CREATE DATABASE base TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'sv' IS_TEMPLATE true",
+  );
+  await sql(server, "CREATE EXTENSION pgstattuple", { database: "base" });
+  await sql(server, "ALTER DATABASE base ALLOW_CONNECTIONS false");
+  await using provider = providerOn(server.urlOf(OPERATOR), { template: "base" });
+  const db = backingUp(server, provider, await newTenant(server, provider));
+  const copy = await newCopy(server, provider, db);
+  await sql(server, "UPDATE pg_database SET datcollversion = '1' WHERE datname = 'base'");
+
+  const { errorClass, message: withHint } = await failure(copy.open());
+  assertEquals(errorClass, "rejected");
+  assertMatch(withHint, /REFRESH COLLATION VERSION/);
+  assertEquals((await failure(provider.create(requestFor(server), CALL))).code, "ServerClosed");
+  const fix = fixIn((await findings(provider)).closed);
+  const backup = await db.backUp();
+  const refusal = await failure(db.restoreBackup(backup));
+  assertEquals([refusal.errorClass, fixIn(refusal.message), fixIn(backup.obstacle?.message)], [
+    "rejected",
+    fix,
+    fix,
+  ]);
+
+  await sql(server, fix.join("; "));
+  await db.restoreBackup(backup);
+  await copy.fill(2);
+  assertEquals([await db.rows(), (await findings(provider)).closed], [[1], undefined]);
+});
+
+Deno.test("only a read-only default of the whole server keeps new data out", async () => {
+  await using server = await newServer(18);
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  const db = backingUp(server, provider, await newTenant(server, provider));
+  const copy = await newCopy(server, provider, db);
+  const set = (scope: string, value: string) =>
+    sql(server, `ALTER ${scope} SET default_transaction_read_only = ${value}`);
+  await set("ROLE admin", "off");
+  for (
+    const scope of [`DATABASE ${db.login.database}`, `ROLE ${db.login.user}`, `DATABASE ${STORE.database}`]
+  ) await set(scope, "on");
+  await using restarted = providerOn(server.urlOf(OPERATOR));
+  const { id } = await restarted.create(requestFor(server), CALL);
+
+  await set("ROLE ALL", "yes");
+  assertEquals((await failure(provider.create(requestFor(server), CALL))).code, "ServerClosed");
+  assertEquals((await failure(copy.open())).code, "ServerReadOnly");
+  assertEquals((await failure(db.verify(await db.backUp()))).code, "ServerReadOnly");
+  await provider.delete(id, CALL);
+  await set("ROLE ALL", "DEFAULT");
+  assertEquals((await provider.create(requestFor(server), CALL)).state, "Available");
+});

@@ -69,6 +69,7 @@ withSource("a copy under write load is consistent and complete", async (server, 
   // Only an administrator can install this extension, and the template that has it also has a table.
   const refusal = await failure(copy.open());
   assertEquals(refusal.errorClass, "rejected");
+  assert(refusal.message.includes("table public.t"), refusal.message);
   await sql(server, /CREATE EXTENSION.*/.exec(refusal.message)![0], { database: copy.login.database });
 
   const write =

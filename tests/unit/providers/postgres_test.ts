@@ -465,3 +465,16 @@ Deno.test("an unmanaged database is measured even while measuring is paused", as
   assertEquals((await stub.read("db_a"))?.sizeGb, 3);
   assertEquals(stub.sizeQueries, sizeQueries + 1);
 });
+
+Deno.test("the hint of CREATE DATABASE is passed on, and not one that a tenant's code raises", () => {
+  const hasHint = (routine: string) => {
+    const error = Object.assign(new Error("failed"), {
+      severity: "ERROR",
+      code: "XX000",
+      hint: "Run this",
+      routine,
+    });
+    return `${asProviderError(newCall(), error)}`.includes("Run this");
+  };
+  assertEquals(["createdb", "exec_stmt_raise"].map(hasHint), [true, false]);
+});

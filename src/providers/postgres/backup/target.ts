@@ -35,16 +35,16 @@ export function backupTarget(
   return {
     ...UNRECORDED,
     prepare: ({ description, connection: source, obstacle }, _, options) =>
-      read(id, options, ({ server }) => {
+      read(id, options, async (step) => {
         const { contents: { encoding }, forcing, notices, loadNotices } = description;
         const warnings = obstacle ? [`The operator cannot load this backup. ${obstacle.message}`] : [];
-        return Promise.resolve({
-          program: backupProgram({ source, encoding, forcing, givesWay }, server.parameters.jobImage),
+        return {
+          program: backupProgram({ source, encoding, forcing, givesWay }, step.server.parameters.jobImage),
           description,
           obstacle,
-          prerequisites: templateChecksum(description.contents, server.parameters.template),
+          prerequisites: await templateChecksum(step, description.contents),
           notices: [...warnings, ...notices, ...loadNotices],
-        });
+        };
       }),
     discard: () => Promise.resolve(),
   };

@@ -18,6 +18,8 @@ export interface ServerInfoRow extends SetupRow {
   readonly identity: string;
   readonly version: number;
   readonly standby: boolean;
+  /** Whether transactions are read-only by default on the whole server. */
+  readonly read_only: boolean;
   /** When the server started, in seconds since the Unix epoch. */
   readonly boot: string;
   /** False behind a connection pooler. */
@@ -83,13 +85,24 @@ export interface CatalogRow extends ServerInfoRow {
 const SYSTEM_IDENTIFIER = "(SELECT system_identifier::text FROM pg_control_system())";
 
 /**
+ * `ALTER ROLE ALL` overrides the server's configuration, and open sessions do not follow it. `set_config` lifts the
+ * session's own override for one statement. A value for one database or role says nothing about the server.
+ */
+const IS_READ_ONLY = `coalesce(
+  (SELECT split_part(setting, '=', 2)::boolean FROM pg_db_role_setting, unnest(setconfig) setting
+    WHERE setdatabase = 0 AND setrole = 0 AND setting ^@ 'default_transaction_read_only='),
+  CASE WHEN set_config('default_transaction_read_only', NULL, true)::boolean
+    THEN (SELECT source IN ('configuration file', 'command line') FROM pg_settings WHERE name = 'default_transaction_read_only')
+    ELSE false END)`;
+
+/**
  * Returns the query for a server's ID, version and standby status. If the URL sets `identity`, the query
  * avoids `pg_control_system()`, which the operator may lack permission to call.
  */
 export const serverInfoSql = (identity: string | undefined, options: StoreOptions) =>
   `SELECT ${
     identity === undefined ? SYSTEM_IDENTIFIER : literal(identity)
-  } AS identity, ${IS_DIRECT} AS direct,
+  } AS identity, ${IS_DIRECT} AS direct, ${IS_READ_ONLY} AS read_only,
     current_setting('server_version_num')::int AS version, pg_is_in_recovery() AS standby, now() AS now,
     extract(epoch FROM pg_postmaster_start_time())::text AS boot, setup.* FROM (${setupSql(options)}) setup`;
 

@@ -32,6 +32,24 @@ export async function triggerProblem(session: Session, template: string): Promis
     );
 }
 
+/** Returns the cause and the fix if the server refuses the template after an update of its collation library. */
+export async function collationProblem(
+  session: Session,
+  template: string,
+  major: number,
+): Promise<string | undefined> {
+  if (major < 15 || template === "template0") return undefined; // Neither records a version.
+  const outdated =
+    "SELECT FROM pg_database WHERE datname = $1 AND datcollversion <> pg_database_collation_actual_version(oid)";
+  if ((await session.query(outdated, [template])).length === 0) return undefined;
+  const name = identifier(template);
+  return `The template ${name} has a collation version mismatch, so no database can be made from it. ` +
+    askToRun(
+      `ALTER DATABASE ${name} REFRESH COLLATION VERSION`,
+      "after rebuilding any indexes on text in it",
+    );
+}
+
 /** Checks that a database created from the template is safe, and keeps the result for the class's status. */
 export class TemplateCheck {
   #last: { readonly finding: string | undefined; readonly until: number } | undefined;
@@ -81,7 +99,11 @@ export function askForTemplate(
   const also = database === undefined ? "" : `, and in ${printable(database)}`;
   const install = (name: string) =>
     askToRun(statements.join("; "), `as a superuser, in ${printable(name)} on each server${also}`);
-  if (template !== "template0") return `The template must hold nothing but extensions. ${install(template)}`;
+  if (template !== "template0") {
+    return `The template must hold nothing but extensions, and allow connections for this step. ${
+      install(template)
+    }`;
+  }
   const options = localeOptions(major, localeOf(parameters)).join(" ");
   const create = `CREATE DATABASE ${NEW_TEMPLATE} TEMPLATE template0 ${options} IS_TEMPLATE true`;
   return `First create one on each server: ${create}; ${closeTemplate(NEW_TEMPLATE)}; ` +

@@ -39,6 +39,7 @@ import { visit } from "../users/visit.ts";
 import { createGroups, planSharing } from "../dump/sharing.ts";
 import { closeSource, type OpenedDatabase } from "../transfer/source.ts";
 import { requireState, sizeOf, type Step, type Steps } from "../transfer/step.ts";
+import { describeTemplateObjects } from "../transfer/template_objects.ts";
 import { admit } from "../transfer/temporary_login.ts";
 
 /** Returns the target of a copy. Its create has already checked what can be checked, and made it ready. */
@@ -71,6 +72,7 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   let found = await read();
   const { state, copy } = found.database;
   requireState(found, owner, state === "Provisioning" && copy !== undefined && copy.attempt < attempt);
+  server.requireWritable();
   const { major } = versionOf(found.row.version);
   if (major < source.major) {
     throw cannotCopy(
@@ -98,8 +100,13 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   if (template !== found.record!.template && wantsTemplate(source.contents, contents)) {
     contents = await makeEmpty(true, template);
   }
-  if (found.record!.template !== undefined && !contents.empty) contents = await makeEmpty(true, undefined);
-  const { skip, notices } = compare(source.contents, contents, found, "copy");
+  const used = found.record!.template;
+  let unusable: string | undefined;
+  if (used !== undefined && !contents.empty) {
+    unusable = (await visit(session, found, (inner) => describeTemplateObjects(inner, used))).cause;
+    contents = await makeEmpty(true, undefined);
+  }
+  const { skip, notices } = compare(source.contents, contents, found, "copy", unusable);
   const encoding = encodingFor(source, contents);
   if (sameNamespace) await createGroups(session, found, source.sharing);
   const { sharing, notices: unshared } = await planSharing(session, found, source.sharing, sameNamespace);

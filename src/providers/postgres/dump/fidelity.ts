@@ -96,8 +96,8 @@ export async function privilegedObjects(inner: Session): Promise<string[]> {
   return rows.map(({ name }) => name);
 }
 
-/** $1 lists the roles that the operator manages for the source. The copy gets its own. */
-const NOTICES: readonly Finding[] = [[
+/** What every load changes. $1 lists the roles that the operator manages for the source. The copy gets its own. */
+const LOAD_NOTICES: readonly Finding[] = [[
   // The owner gets none of these objects. `pg_init_privs` lists what is restricted from the start.
   `SELECT oid::regproc FROM pg_proc o WHERE proacl IS NOT NULL AND NOT (${dumped("pg_proc")})
     AND NOT pg_has_role(proowner, 'USAGE') AND NOT has_function_privilege('public', oid, 'EXECUTE')
@@ -116,7 +116,10 @@ const NOTICES: readonly Finding[] = [[
     UNION SELECT proowner FROM pg_proc o WHERE ${dumped("pg_proc")}) o (owner)
   WHERE pg_get_userbyid(owner) <> ALL($1::text[])`,
   (names, noun) => `The objects of the roles ${names} belong to the database's owner in the ${noun}.`,
-], [
+]];
+
+/** What a new database lacks. A restore compares its source with the live database instead. */
+const NOTICES: readonly Finding[] = [[
   `SELECT DISTINCT lomowner::regrole FROM pg_largeobject_metadata
     WHERE lomowner <> (SELECT datdba FROM pg_database WHERE oid = ${DATABASE})`,
   (names, noun) =>
@@ -176,18 +179,18 @@ const HAS_ROWS =
   WHERE CASE WHEN relkind = 'r' AND has_table_privilege(id, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE')
     THEN query_to_xml(format('SELECT 1 FROM %s %s LIMIT 1', id::regclass, condition), false, true, '')::text <> '' END)`;
 
-/** SQL that is true unless the database is {@linkcode Contents.empty}. */
-const HAS_OBJECTS = `EXISTS (SELECT 1 FROM ${RELATIONS} AND relkind <> 'i'
-  UNION ALL SELECT 1 FROM pg_proc o WHERE ${dumped("pg_proc")}
-  UNION ALL SELECT 1 FROM pg_type o WHERE ${dumped("pg_type")})`;
+/** Selects what keeps the database from being {@linkcode Contents.empty}. */
+export const OWN_OBJECTS = `SELECT tableoid, oid, relnamespace FROM ${RELATIONS} AND relkind <> 'i'
+  UNION ALL SELECT tableoid, oid, pronamespace FROM pg_proc o WHERE ${dumped("pg_proc")}
+  UNION ALL SELECT tableoid, oid, typnamespace FROM pg_type o WHERE ${dumped("pg_type")}`;
 
 /** Selects whether a dump would have any data. A template's tables count, because the tenant may have changed their rows. */
-export const HAS_DATA = `SELECT ${HAS_OBJECTS} OR EXISTS (SELECT FROM pg_largeobject_metadata)
+export const HAS_DATA = `SELECT EXISTS (${OWN_OBJECTS}) OR EXISTS (SELECT FROM pg_largeobject_metadata)
   OR EXISTS (SELECT FROM pg_extension WHERE ${HAS_ROWS})`;
 
 const CONTENTS = `SELECT pg_database_size(oid)::float8 AS bytes, pg_encoding_to_char(encoding) AS encoding,
   concat_ws('/', datctype, coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', nullif(datcollate, datctype))) AS locale,
-  NOT ${HAS_OBJECTS} AS empty,
+  NOT EXISTS (${OWN_OBJECTS}) AS empty,
   array(SELECT json_build_object('name', extname, 'version', extversion, 'schema', nspname, 'tables',
       array(SELECT nspname || ' ' || relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY(extconfig)),
       'requires', array(SELECT r.extname FROM pg_depend JOIN pg_extension r ON (refclassid, refobjid) = (r.tableoid, r.oid)
@@ -214,7 +217,7 @@ export async function contentsOf(inner: Session): Promise<Contents> {
  *
  * @param roles The database's owner, and then its other roles.
  */
-export async function checkSource(inner: Session, roles: readonly string[], noun: Noun): Promise<string[]> {
+export async function checkSource(inner: Session, roles: readonly string[], noun: Noun) {
   const find = async (findings: readonly Finding[], values?: unknown[]) => {
     const lists = findings.map(([query]) => `to_json(array(SELECT n::text FROM (${query}) q (n) LIMIT 4))`);
     const [row] = await inner.query<{ found: string[][] }>(`SELECT ARRAY[${lists}] AS found`, values);
@@ -222,7 +225,7 @@ export async function checkSource(inner: Session, roles: readonly string[], noun
   };
   const [refusal] = await find(REFUSALS);
   if (refusal !== undefined) throw cannotCopy(refusal);
-  return await find(NOTICES, [roles]);
+  return { notices: await find(NOTICES), loadNotices: await find(LOAD_NOTICES, [roles]) };
 }
 
 /** Joins the first few names for a message. */
@@ -292,14 +295,17 @@ export function compare(
   target: Contents,
   { name: database }: CatalogEntry,
   noun: Noun,
+  aboutTemplate = "With them in the class's template, copies and restores need no administrator.",
 ): { readonly skip: readonly string[] } & Differences {
   const create = installStatements(source, target);
   if (create.length > 0) {
     throw cannotCopy(
-      withWholeStatements(create, (statements) =>
-        "The owner cannot install the source's extensions. " +
-        "With them in the class's template, copies and restores need no administrator. " +
-        askToRun(statements.join("; "), `in database ${database}`)),
+      withWholeStatements(
+        create,
+        (statements) =>
+          `The owner cannot install the source's extensions. ${aboutTemplate} ` +
+          askToRun(statements.join("; "), `in database ${database}`),
+      ),
     );
   }
   const skip: string[] = [];

@@ -122,6 +122,7 @@ async function createOwner(
   request: CreateRequest,
   verifier: string | undefined,
 ): Promise<Progress> {
+  server.requireWritable();
   const { databaseName: chosen, username } = request;
   const name = chosen ?? key;
   const owner = username ?? key;

@@ -244,6 +244,7 @@ export async function complete(step: Step, transfer: TransferRef): Promise<void>
   }
   const { record } = found;
   if (record.copy.stage === "aborted") throw cannotMove("The attempt was aborted. Try again.");
+  step.server.requireWritable();
   // A crash empties unlogged tables, and a failover can lose the last transactions.
   if (record.copy.move.boot !== found.row.boot) {
     throw cannotMove(`The new server restarted during the ${noun}. Try again.`);

@@ -120,7 +120,7 @@ async function readSwappable(step: Step, transfer: TransferRef): Promise<Recorde
 /** Describes what the live database has, and will lack. */
 async function losses({ session }: Step, found: Recorded, source: Description): Promise<string[]> {
   if (!found.exists) return [WAS_DROPPED];
-  return [...await settingNotices(session, found), ...await lossNotices(session, found, source)];
+  return [...await lossNotices(session, found, source), ...await settingNotices(session, found)];
 }
 
 function changed(types: readonly string[]): { changedTypes?: readonly string[] } {

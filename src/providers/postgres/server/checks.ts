@@ -10,7 +10,7 @@ import { isStatementError } from "../errors.ts";
 import type { Session } from "../session.ts";
 import { type Locale, localeOf } from "../settings.ts";
 import { identifier } from "../statements.ts";
-import { closeTemplate, triggerProblem } from "../catalog/template.ts";
+import { closeTemplate, collationProblem, triggerProblem } from "../catalog/template.ts";
 import { versionOf } from "../catalog/versions.ts";
 
 /**
@@ -58,6 +58,7 @@ export async function checkServer(
   const problems = [
     row.lacks && `The operator's role lacks ${row.lacks}. ${askToRun(`ALTER ROLE ${row.role} ${row.lacks}`)}`,
     templateUseProblem(row, template, localeOf(parameters)),
+    await collationProblem(session, template, major),
     // If the server refuses the connection, the check of each new database remains.
     row.inspectable && await session.alongside((inner) => triggerProblem(inner, template), template)
       .catch((error: unknown) => isStatementError(error) ? undefined : Promise.reject(error)),

@@ -60,6 +60,9 @@ const ACCEPTS_PLAINTEXT = "Connection Secrets require TLS, but the server also a
   "Once all of its clients use TLS, ask an administrator to change host to hostssl in pg_hba.conf, or to put " +
   '"hostnossl all all all reject" before its host rules.';
 
+const IS_READ_ONLY = "is read-only, because default_transaction_read_only is on, so it gets no new data. " +
+  "Ask an administrator to check its free disk space and turn that setting off, or to move its databases.";
+
 /** The class parameters of the provider. */
 export interface PostgresParameters extends Locale, StoreOptions, UsernameParameters {
   /** Maximum number of concurrent connections of each database. */
@@ -370,6 +373,7 @@ export class Server extends SqlServer<ServerInfo> {
       setupProblem: storeProblem(row) ?? templateProblem(row, this.parameters.template) ??
         refusedRole(platformRoles(row), this.parameters.connectRoles) ??
         this.#findings?.setupProblem,
+      readOnly: row.read_only ? `Server ${this.label} ${IS_READ_ONLY}` : undefined,
       tlsOnly: this.#plaintext.refused,
       unpinnedRoles: row.unpinned_roles?.length,
       warnings: [

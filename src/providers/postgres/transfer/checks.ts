@@ -11,6 +11,7 @@ import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { type Replaced, replacedOf } from "../catalog/siblings.ts";
 import { DROPPED } from "../catalog/state.ts";
+import { borrowedRightsNotices } from "../dump/borrowed_rights.ts";
 import type { Description } from "../dump/description.ts";
 import { contentsOf, listed } from "../dump/fidelity.ts";
 import { planSharing, readSharing, type Sharing } from "../dump/sharing.ts";
@@ -171,6 +172,7 @@ export async function lossNotices(
       sharing: await readSharing(inner, found),
       extensions: Object.keys(await readExtensions(inner)),
       contents: await contentsOf(inner),
+      borrowedRights: await borrowedRightsNotices(inner),
       administered: await inner.query<{ name: string }>(ADMINISTERED),
     }));
   } catch (error) {
@@ -193,11 +195,11 @@ export async function lossNotices(
     "administrator's": live.administered.map(({ name }) => name),
   };
   const { notices } = await planSharing(session, found, { ...live.sharing, grants: [], policies: [] }, true);
-  return Object.entries(lost).filter(([, names]) => names.length > 0)
-    .map(([kind, names]) => `The restored database will lack the ${kind} ${listed(names)}.`).concat(
-      notices,
-      await revivedGrants(session, found, live.sharing, source.sharing),
-    );
+  const lacking = Object.entries(lost).filter(([, names]) => names.length > 0)
+    .map(([kind, names]) => `The restored database will lack the ${kind} ${listed(names)}.`);
+  const revived = await revivedGrants(session, found, live.sharing, source.sharing);
+  // An Event has room only for the first notices.
+  return [...live.borrowedRights, ...lacking, ...notices, ...revived];
 }
 
 /** Describes the grants that a restore brings back to roles that now have none. */

@@ -8,7 +8,7 @@
  */
 import { shortChecksum } from "../../../util/checksum.ts";
 import { printable } from "../../classify.ts";
-import { askForTemplate } from "../catalog/template.ts";
+import { askForTemplate, collationProblem } from "../catalog/template.ts";
 import type { Description, LocaleOptions } from "../dump/description.ts";
 import {
   type Contents,
@@ -46,7 +46,7 @@ export function extensionProblem({ server }: Step, source: Contents, target: Con
 
 /** Returns the cause and the fix if no database with this locale can be made from the template. */
 export async function templateLocaleProblem(
-  { session }: Step,
+  { server, session }: Step,
   template: string,
   wanted: LocaleOptions,
 ): Promise<string | undefined> {
@@ -54,7 +54,7 @@ export async function templateLocaleProblem(
   const differences = Object.entries(wanted)
     .filter(([key, value]) => actual !== undefined && value !== null && value !== actual[key])
     .map(([key, value]) => `${key} ${value}`);
-  if (differences.length === 0) return undefined;
+  if (differences.length === 0) return await collationProblem(session, template, server.info!.version.major);
   return `The data needs extensions from the template ${printable(template)}, which lacks the database's ` +
     `${listed(differences)}. ${USE_MATCHING_TEMPLATE}`;
 }
@@ -75,10 +75,18 @@ export async function knownExtensionProblem(
   return await templateLocaleProblem(step, template, locale);
 }
 
-/** Returns a checksum of the template's name and the extensions that must come from it, if any must. */
-export function templateChecksum(contents: Contents, template: string | undefined): string | undefined {
+/** Selects a number that changes when an object is created or dropped in database $1. It needs no access to that. */
+const WRITES = "SELECT tup_inserted + tup_deleted AS writes FROM pg_stat_database WHERE datname = $1";
+
+/** Returns a checksum of the template's name, its changes and the extensions that must come from it, if any must. */
+export async function templateChecksum(
+  { server, session }: Step,
+  contents: Contents,
+): Promise<string | undefined> {
+  const { template } = server.parameters;
   const needed = missingExtensions(contents, { ...contents, extensions: [] }).map((
     { name, schema },
   ) => [name, schema]);
-  return needed.length === 0 ? undefined : shortChecksum(JSON.stringify([template, needed]));
+  if (needed.length === 0) return undefined;
+  return shortChecksum(JSON.stringify([template, needed, ...await session.query(WRITES, [template])]));
 }

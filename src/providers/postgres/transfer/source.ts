@@ -10,12 +10,14 @@ import type { CatalogEntry } from "../catalog/entry.ts";
 import { keyOf } from "../catalog/rows.ts";
 import { allSiblings, leftDataOf, replacedOf } from "../catalog/siblings.ts";
 import { dropLogin } from "../dump/access.ts";
+import { borrowedRightsNotices } from "../dump/borrowed_rights.ts";
 import type { Description } from "../dump/description.ts";
 import {
   cannotCopy,
   checkSource,
   contentsOf,
   listed,
+  type Noun,
   privilegedObjects,
   type Purpose,
 } from "../dump/fidelity.ts";
@@ -46,7 +48,7 @@ export interface OpenedDatabase extends Description {
 /** Returns the source that reads another resource's database, or this one's data on an earlier server. */
 export function databaseSource(
   { change }: Steps,
-  { source, owner }: TransferRef,
+  { kind, source, owner }: TransferRef,
 ): Source<Description, OpenedDatabase> {
   const inspect = async ({ session, read }: Step) => {
     const entry = await read();
@@ -54,7 +56,8 @@ export function databaseSource(
     requireState(found, source.owner, source.replaced !== undefined || found.database.state === "Available");
     await regainRoles(session, found);
     await requireConfined(session, found);
-    return { found, description: await describeSource(session, found, "copy") };
+    const noun = kind === "Copy" ? "copy" : "restored database";
+    return { found, description: await describeSource(session, found, "copy", noun) };
   };
   return {
     describe: (options) =>
@@ -110,12 +113,13 @@ export async function describeSource(
   session: Session,
   found: CatalogEntry,
   purpose: Purpose,
+  noun: Noun = purpose === "backup" ? "restored database" : "copy",
 ): Promise<Description> {
   const own = await ownRoles(session, found.key);
   const roles = [found.owner, ...own.map(({ name }) => name)];
   const isBackup = purpose === "backup";
   const inspected = await visit(session, found, async (inner) => {
-    const notices = await checkSource(inner, roles, isBackup ? "restored database" : "copy");
+    const { notices, loadNotices } = await checkSource(inner, roles, noun);
     const privileged = await privilegedObjects(inner);
     if (privileged.length > 0 && !isBackup) {
       const objectNames = listed(privileged);
@@ -128,7 +132,12 @@ export async function describeSource(
       notices,
       privileged,
       forcing,
-      loadNotices: [...reminders, ...await viewNotices(inner, forcing)],
+      loadNotices: [
+        ...await borrowedRightsNotices(inner),
+        ...loadNotices,
+        ...reminders,
+        ...await viewNotices(inner, forcing),
+      ],
       contents: await contentsOf(inner),
       sharing: await readSharing(inner, found),
       types: await readOwnTypes(inner),

@@ -12,6 +12,7 @@ import { type Description, encodingFor, type LocaleOptions } from "../dump/descr
 import { compare, type Contents, contentsOf, missingExtensions, wantsTemplate } from "../dump/fidelity.ts";
 import type { CopyPlan } from "../dump/program.ts";
 import { planSharing } from "../dump/sharing.ts";
+import { sqlState } from "../errors.ts";
 import { createFromTemplate } from "../lifecycle/create.ts";
 import { askToRun } from "../../sql/servers.ts";
 import { versionOf } from "../catalog/versions.ts";
@@ -23,8 +24,11 @@ import { visit } from "../users/visit.ts";
 import { cannotRestore } from "./checks.ts";
 import { extensionProblem, templateLocaleProblem } from "./extensions.ts";
 import { readLocale } from "./locale.ts";
+import { describeTemplateObjects } from "./template_objects.ts";
 import { dropSibling } from "../lifecycle/siblings.ts";
 import { closeSibling } from "../users/sibling_access.ts";
+
+const OBJECT_IN_USE = "55006";
 
 const OPEN_SCHEMA =
   "SELECT FROM pg_namespace WHERE nspname = 'public' AND has_schema_privilege('public', oid, 'CREATE') " +
@@ -56,7 +60,8 @@ export async function makeStaging(
   source: Description,
   moved?: LocaleOptions,
 ): Promise<Omit<CopyPlan, "source" | "target"> & Differences> {
-  const { session } = step;
+  const { server, session } = step;
+  server.requireWritable();
   const { sharing, notices: unshared } = await planSharing(session, found, source.sharing, true);
   const isMove = moved !== undefined && !found.database.copy?.move?.isRecovery;
   const locale = moved ?? await readLocale(session, found.name) ?? (source.backup && source.locale);
@@ -98,11 +103,25 @@ async function createFitting(
   if (mismatch !== undefined && locale !== undefined) throw cannotRestore(mismatch);
   await dropSibling(session, found, { name, limit: -1 });
   await session.mutate(endTenantSessions(template, []));
-  const seeded = await createEmpty(step, found, name, source, locale, template);
+  const seeded = await createEmpty(step, found, name, source, locale, template).catch(
+    refuseIfInUse(template),
+  );
   if (seeded.empty) return seeded;
-  // A template's other objects could collide with the source's.
+  if (isRequired) {
+    const describe = (inner: Session) => describeTemplateObjects(inner, template);
+    throw cannotRestore((await visit(session, found, describe, { database: name, isSibling: true })).withFix);
+  }
   await dropSibling(session, found, { name, limit: -1 });
   return await createEmpty(step, found, name, source, locale);
+}
+
+/** Returns an error handler for a template with a session, which the server has already waited five seconds for. */
+function refuseIfInUse(template: string): (error: unknown) => never {
+  const why = `The template ${template} has an open session, so no database can be made from it. ` +
+    "Try again. If this lasts, ask an administrator to exclude the template in the tool that connects to it.";
+  return (error) => {
+    throw sqlState(error) === OBJECT_IN_USE ? cannotRestore(why) : error;
+  };
 }
 
 async function createEmpty(
