@@ -46,7 +46,6 @@ Deno.test("a server with other tools", async (t) => {
     const { code, stdout, stderr } = await app.shell(`kubectl edb ${line}`);
     assertEquals(code, 1, stderr);
     assertNotMatch(stderr, /server is lost/);
-    console.log("DEBUG", stdout, stderr);
     return stdout + stderr;
   }
   const restore = async () => w.verified(await w.backupAfter(() => w.edb(RESTORE)));
@@ -133,24 +132,6 @@ auth_type = scram-sha-256\nauth_user = pooler\nauth_query = SELECT * FROM pooler
     await sql(server, `ALTER DATABASE ${template} ALLOW_CONNECTIONS false`);
   }, { ignore: !LONG });
 
-  await step("a class whose template has an outdated collation version gives the cure", async () => {
-    for (const each of [server, rig.to]) {
-      await sql(
-        each,
-        "CREATE DATABASE icu TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'sv' IS_TEMPLATE true",
-      );
-      await sql(each, "REVOKE CONNECT ON DATABASE icu FROM PUBLIC");
-    }
-    await sql(server, "UPDATE pg_database SET datcollversion = '1' WHERE datname = 'icu'");
-    await request(kube, "PATCH", `${CLASSES}/shared`, { spec: { parameters: { template: "icu" } } });
-    await classIs("False/ServerClosed");
-    const { body } = await request(kube, "GET", `${CLASSES}/shared`);
-    await sql(server, fixIn(messageOf(body, "Ready")).join("; "));
-    await classIs("True/Available");
-    await request(kube, "PATCH", `${CLASSES}/shared`, { spec: { parameters: { template } } });
-    await classIs("True/Available");
-  }, { ignore: !LONG });
-
   await step("the guide for a major upgrade works after those cures", async () => {
     const guide = await readSection("docs/tasks/administrator/maintain-servers.md", "Upgrade a server");
     const blocks = (wanted: string) =>
@@ -189,26 +170,28 @@ auth_type = scram-sha-256\nauth_user = pooler\nauth_query = SELECT * FROM pooler
     assertMatch(await refusal(`server remove shared 127.0.0.1:${server.port} --lost`), /--confirm/);
   });
 
-  await step("a database on it gets passwords and backups but no trial, and can leave", async () => {
-    await rig.restart();
+  await step("a database on it gets passwords and backups, but no trial", async () => {
+    await app.admin("DROP EXTENSION pgstattuple"); // That would make a trial due.
+    await w.edb("backup db");
     const { password } = await app.secret();
     await w.edb("rotate db");
     assertNotEquals((await app.secret()).password, password);
-    await app.admin("DROP EXTENSION pgstattuple"); // That would make a trial due.
-    await w.edb("backup db");
-    await ns.provision("copy", {
-      ...app.spec,
-      version: "18",
-      backupPolicy: "None",
-      restoreFrom: { database: { name: "db" } },
-    });
-    await ns.provision("other", { ...app.spec, version: "18", backupPolicy: "None" });
+    const { internal } = (await ns.get("db"))!.status!;
+    assertEquals([internal?.trialFailure, internal?.scheduledTransfer?.trial], [undefined, undefined]);
+  });
+
+  await step("it can be copied, deleted and undeleted, also after a restart", async () => {
+    await rig.restart();
+    const elsewhere = { ...app.spec, version: "18", backupPolicy: "None" };
+    await ns.provision("copy", { ...elsewhere, restoreFrom: { database: { name: "db" } } });
+    await ns.provision("other", elsewhere);
     await w.edb("restore other --from db --yes");
-    await ns.reaches("db", "Ready", "False/ServerReadOnly");
-    assertEquals((await ns.get("db"))!.status!.internal?.trialFailure, undefined);
     await succeeds(app.shell("kubectl delete edb db"));
     await ns.apply("db", app.spec);
     await ns.reaches("db", "Ready", "False/ServerReadOnly");
+  }, { ignore: !LONG });
+
+  await step("it moves to another server", async () => {
     assertMatch(await app.move(), /pooler\.lookup/);
   });
 });

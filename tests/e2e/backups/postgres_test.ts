@@ -534,10 +534,14 @@ withLive(
     await db.sql("CREATE FUNCTION own() RETURNS int SECURITY DEFINER RETURN 1; CREATE VIEW v AS TABLE t");
     const before = await db.backUp();
     assertEquals(await warnings(before), "");
-    await db.admin('CREATE FUNCTION "Look up"(text) RETURNS int SECURITY DEFINER RETURN 1');
+    await db.admin(
+      'CREATE FUNCTION "Look up"(text) RETURNS text SECURITY DEFINER RETURN (SELECT min(passwd) FROM pg_shadow)',
+    );
     assertMatch(await warnings(before), /Look up/);
     const after = await db.backUp();
+    await db.admin("CREATE VIEW report AS TABLE t");
     await db.admin(fixIn((await db.copy()).notices[0]).join("; "));
+    await db.admin("DROP VIEW report"); // The advice has spared it.
     assertEquals(await warnings(before), "");
     assertMatch(await warnings(after), /Look up/);
   },

@@ -11,26 +11,29 @@ import { IS_CREATED } from "../usernames.ts";
 import { dumped, listed, withWholeStatements } from "./fidelity.ts";
 
 /** An ordinary member of the owner role, such as an import's old login, is no administrator. */
-const OBJECTS = `SELECT upper(type) AS type, left(identity, 300) AS name FROM (
-  SELECT tableoid, oid, proowner FROM pg_proc o WHERE prosecdef AND ${dumped("pg_proc")}
-  UNION ALL SELECT tableoid, oid, relowner FROM pg_class o WHERE relkind = 'v' AND ${dumped("pg_class")}
-) objects (catalog, id, owner) JOIN pg_roles r ON r.oid = owner, pg_database, pg_identify_object(catalog, id, 0)
+const OBJECTS = `SELECT left(identity, 300) AS name, "isLookup" FROM (
+  SELECT tableoid, oid, proowner, concat(prosrc, prosqlbody) ~* 'pg_(authid|shadow)'
+    FROM pg_proc o WHERE prosecdef AND ${dumped("pg_proc")}
+  UNION ALL SELECT tableoid, oid, relowner, false FROM pg_class o WHERE relkind = 'v' AND ${
+  dumped("pg_class")
+}
+) objects (catalog, id, owner, "isLookup") JOIN pg_roles r ON r.oid = owner, pg_database, pg_identify_object(catalog, id, 0)
 WHERE datname = current_database() AND schema !~ '^pg_temp' AND NOT ${IS_CREATED("rolname")}
-  AND (rolsuper OR rolcreaterole OR NOT pg_has_role(owner, datdba, 'MEMBER')) ORDER BY id DESC LIMIT 20`;
+  AND (rolsuper OR rolcreaterole OR NOT pg_has_role(owner, datdba, 'MEMBER')) ORDER BY 2 DESC, 1 LIMIT 20`;
 
 /** Returns the notice about such objects in the database that `inner` visits, if it has any. */
 export async function borrowedRightsNotices(inner: Session): Promise<string[]> {
-  const objects = await inner.query<{ type: string; name: string }>(OBJECTS);
+  const objects = await inner.query<{ name: string; isLookup: boolean }>(OBJECTS);
   if (objects.length === 0) return [];
-  // Routines come first, because logins can depend on them.
-  const names = listed(objects.toSorted((a, b) => a.type.localeCompare(b.type)).map(({ name }) => name));
+  const names = listed(objects.map(({ name }) => name));
   const warning = `Loading the data does not keep the administrator's rights of ${names}. ` +
     "If a pooler looks up passwords that way, all logins through it then fail. Whatever needs those rights must be " +
     "dropped, with any schema of its own, and installed again. Do not change its owner, because a tenant can alter it first.";
+  // Only a password lookup is sure to break. The others may be the application's, and work with the owner's rights.
   // A tenant can choose a schema's name, and a name that was cut or escaped is no longer safely quoted.
-  const drops = objects.filter(({ name }) => printable(name, 200) === name)
-    .map(({ type, name }) => `DROP ${type} IF EXISTS ${name}`);
+  const drops = objects.filter(({ name, isLookup }) => isLookup && printable(name, 200) === name)
+    .map(({ name }) => `DROP ROUTINE IF EXISTS ${name}`);
   if (drops.length === 0) return [warning];
-  const when = "afterward, in that database, for what they can install again";
+  const when = "afterward, in that database, before installing it again";
   return [withWholeStatements(drops, (some) => `${warning} ${askToRun(some.join("; "), when)}`)];
 }
