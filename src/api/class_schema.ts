@@ -97,6 +97,9 @@ const classSpecSchema = z.object({
       }),
       SIZE_RANGE,
     ).optional().describe("Allowed range of storage sizes."),
+    minPasswordLength: z.int().min(1).max(255).optional().describe(
+      "Fewest characters of a password in a passwordSecretRef. A shorter one is not applied, and its resource reports PasswordUnavailable. The server gets only a hash, so its own password policy does not apply. Default: no minimum.",
+    ),
     minRotationInterval: durationSchema.optional().describe(
       "Shortest rotation.interval. A resource that sets a shorter one reports NotAllowed, and rotates at this interval. Default: 1h.",
     ),

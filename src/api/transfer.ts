@@ -151,6 +151,8 @@ export interface EndedTransfer extends AcceptedTransfer {
 /** An entry of `status.transferHistory`. It lacks what only a running transfer needs. */
 export interface HistoryEntry extends Omit<EndedTransfer, "source" | "attempt" | "sourceBytes" | "trial"> {
   readonly source: Omit<TransferSource, "uid" | "className">;
+  /** For a complete restore or undo, the generation that the database's record had afterward. */
+  readonly generation?: number | undefined;
 }
 
 /** The value of `status.transfer`. */

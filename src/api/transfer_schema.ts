@@ -89,6 +89,9 @@ export const historyEntrySchema = z.object({
   phase: z.enum(RESULTS).describe("The result."),
   ...fields,
   time: time.describe("When the transfer ended."),
+  generation: z.int().min(0).optional().describe(
+    "The generation of the data after a restore or an undo. A server that reports a lower one has lost that transfer.",
+  ),
   source: sourceSchema.omit({ uid: true, className: true }).optional().describe(
     "The database that was read.",
   ),

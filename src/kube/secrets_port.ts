@@ -29,6 +29,8 @@ export interface StoredSecret {
   /** If true, the Secret can be deleted but its data cannot change. */
   readonly immutable?: boolean | undefined;
   readonly data?: Readonly<Record<string, string>> | undefined;
+  /** The field manager of each key of `data` that someone other than the operator wrote. */
+  readonly otherManagers?: Readonly<Record<string, string>> | undefined;
 }
 
 /** A Secret to create. */

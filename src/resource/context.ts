@@ -19,9 +19,11 @@ type FieldOf<T> = { [K in keyof T]: T[K] extends (...args: never) => unknown ? n
 type Reader<Store, Queries extends keyof Store = never> = Readonly<Pick<Store, FieldOf<Store> | Queries>>;
 
 /** A {@linkcode SecretStore} as the statechart sees it. */
-export interface SecretReader extends Omit<Reader<SecretStore>, "published" | "pending" | "backoff"> {
+export interface SecretReader
+  extends Omit<Reader<SecretStore>, "published" | "pending" | "repairs" | "backoff"> {
   readonly published: Reader<SecretCache>;
   readonly pending: Reader<SecretCache>;
+  readonly repairs: Reader<SecretStore["repairs"], "recheckAt">;
   readonly backoff: Stores["backoff"];
 }
 

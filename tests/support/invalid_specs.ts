@@ -171,6 +171,7 @@ export const INVALID_CLASSES: readonly Case[] = [
     min: "1 day",
     max: "2d",
   }]),
+  ...allowed("minPasswordLength", [0, 256, "12"]),
   ...allowed("minRotationInterval", NOT_DURATIONS),
   ...allowed("engines", [["post gres"], "postgres"]),
   ...allowed("versions", [[">=16"], [16]]),

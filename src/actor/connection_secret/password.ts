@@ -27,6 +27,7 @@ import {
   passwordSourceOf,
   pendingSecretName,
   secretName,
+  sharedPasswordWarning,
 } from "../../resource/model/users.ts";
 import {
   desiredRevision,
@@ -201,6 +202,8 @@ export function setPassword(run: OperationRun): Promise<void> {
       pendingSince: updated.state === "Available" ? undefined : env.clock.monotonic(),
     });
     if (rotates) emitPasswordRotated(env, ctx, id, revision);
+    const note = sharedPasswordWarning(ctx.object, secret.user);
+    if (note) emit(env, ctx.object, { type: "Warning", reason: "PasswordShared", action: "Bind", note });
   });
 }
 

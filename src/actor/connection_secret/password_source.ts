@@ -31,9 +31,10 @@ export async function readChosenPassword(
   const found = await client.get(source.name);
   // Without the label, a Secret counts as missing, so that the author of a resource learns nothing about it.
   const secret = found?.metadata.labels?.[PASSWORD_LABEL] === "true" ? found : undefined;
-  const problem = problemOf(secret, source);
+  const minLength = view.class.allowed?.minPasswordLength;
+  const problem = problemOf(secret, source, minLength);
   return {
-    read: { source, at: view.now, version: secret?.metadata.resourceVersion, watched, problem },
+    read: { source, at: view.now, version: secret?.metadata.resourceVersion, watched, minLength, problem },
     value: problem === undefined ? decode(secret?.data?.[source.key]) : undefined,
   };
 }
@@ -41,6 +42,7 @@ export async function readChosenPassword(
 function problemOf(
   secret: StoredSecret | undefined,
   { name, key, field }: PasswordSource,
+  minLength = 1,
 ): string | undefined {
   const subject = `Secret ${quote(name)} in ${field}`;
   if (secret === undefined) {
@@ -52,10 +54,12 @@ function problemOf(
   const { data = {} } = secret;
   if (!Object.hasOwn(data, key)) return `${subject} has no key ${quote(key)}. Add it, or set ${field}.key.`;
   const value = decode(data[key]) ?? "";
-  if (isUsablePassword(value)) return undefined;
+  const entry = `The key ${quote(key)} of ${subject}`;
+  if (isUsablePassword(value)) {
+    if (value.length >= minLength) return undefined;
+    return `${entry} is shorter than the class's allowed.minPasswordLength. Use at least ${minLength} characters.`;
+  }
   return /[\r\n]$/.test(value)
-    ? `The key ${
-      quote(key)
-    } of ${subject} ends in a newline. Store the password without it, as printf %s does.`
-    : `The key ${quote(key)} of ${subject} must have 1 to 255 printable ASCII characters. Correct it.`;
+    ? `${entry} ends in a newline. Store the password without it, as printf %s does.`
+    : `${entry} must have ${minLength} to 255 printable ASCII characters. Correct it.`;
 }

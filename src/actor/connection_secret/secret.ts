@@ -298,7 +298,8 @@ function patchOf(
   return writes.length === 0 ? [] : [testUid(metadata.uid), testVersion(metadata.resourceVersion), ...writes];
 }
 
-const KEYS = ["type", "provider", "host", "port", "database", "username", "password", "uri"];
+/** The keys that every connection Secret has. */
+export const KEYS = ["type", "provider", "host", "port", "database", "username", "password", "uri"];
 
 function absent(names: readonly string[] = []): Entries {
   return Object.fromEntries(names.map((name) => [name, undefined]));

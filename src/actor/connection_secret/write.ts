@@ -9,7 +9,7 @@
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
 import { type Context, forSecret } from "../../resource/context.ts";
-import { isComplete, type ObservedSecret } from "../../resource/model/connection_secret.ts";
+import { isComplete, type ObservedSecret, serializeDetails } from "../../resource/model/connection_secret.ts";
 import { wasTakenOver } from "../../resource/model/policies.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
 import {
@@ -47,6 +47,7 @@ import { emit } from "../status/events.ts";
 import { archive, ownSecrets, removeSecret } from "./archive.ts";
 import { ignoreNotFound, SecretClient } from "./client.ts";
 import { storedExtrasVersion } from "./extras.ts";
+import { paceRepair } from "./other_writer.ts";
 import { refusalOf } from "./password.ts";
 import { type ChosenPassword, readChosenPassword } from "./password_source.ts";
 import {
@@ -98,6 +99,7 @@ export async function writeSecret(run: OperationRun): Promise<void> {
   }
   store.markRemoved(watchedSecrets(view, store.user).flatMap((s) => wanted.includes(s.name) ? [] : [s.uid]));
   if (name !== undefined) return;
+  store.repairs.putWritten(undefined);
   store.published.put({ kind: "unasked" }, view.now);
   store.pending.put({ kind: "absent" }, view.now);
 }
@@ -124,6 +126,8 @@ async function write(
 
   const source = await findSource(context, existing, former, previousName);
   const chosen = await readChosenPassword(context, context.client);
+  const inputs = `${serializeDetails(desiredDetails(ctx))} ${chosen?.read.version}`;
+  paceRepair(context, existing, inputs);
   const { published, pending } = advance(context, source && credentialsOf(source), usable, chosen);
   const purpose = { user, access, providerId: object.status?.providerId };
   // Announce a new password in the connection Secret before storing it. This also shows that the Secret can be
@@ -149,6 +153,13 @@ async function write(
   store.pending.put(summarizeOwn(stored, object, user, true), view.now);
   const isRewritten = published !== undefined && isComplete(desiredDetails(ctx, published));
   requireUnaltered(ctx, isRewritten ? secret : undefined, stored);
+  if (isRewritten && pending === undefined) {
+    // An admission controller may already have replaced the password in the response.
+    store.repairs.putWritten({
+      secret: { ...summarizeSecret(secret!), revision: published.revision },
+      inputs,
+    });
+  }
   store.putSourceRead(chosen?.read);
   return [published, pending];
 }

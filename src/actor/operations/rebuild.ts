@@ -14,6 +14,7 @@ import { guardedMutation } from "../guarded_mutation.ts";
 import { precondition } from "../preconditions.ts";
 import { readRecorded } from "../requests.ts";
 import { emit } from "../status/events.ts";
+import { StatusWriter } from "../status/status_writer.ts";
 import { authorizeNamespace } from "./authorize.ts";
 import { createRequestOf } from "./create.ts";
 
@@ -33,6 +34,9 @@ export function rebuildRecord(run: OperationRun): Promise<void> {
       [TAG.original]: originalTag(database),
       [TAG.adopted]: isAdopted(object) ? object.metadata.uid : null,
     };
+    // The new record starts at generation 0, which must not pass for a lost restore.
+    const transferHistory = object.status?.transferHistory?.map(({ generation: _, ...entry }) => entry);
+    await new StatusWriter(run).patch(object, { transferHistory });
     await mutation.tag("adopt", database, tags, undefined, { sameTenant: true });
     await readRecorded(run);
     const note = `Rebuilt the operator's record of database ${quote(database.id)}.`;

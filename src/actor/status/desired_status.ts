@@ -42,6 +42,7 @@ import { supportsUndelete } from "../../resource/view.ts";
 import { CONDITION_TYPES, type ConditionType } from "../../resource/vocabulary.ts";
 import { equal } from "../../util/equal.ts";
 import type { StateReport } from "../env.ts";
+import { lostRestores } from "./lost_restores.ts";
 import { replacedStatus } from "./replaced_status.ts";
 
 /** A condition without `lastTransitionTime`. */
@@ -110,6 +111,7 @@ export function statusOf(ctx: Context, stateReport: StateReport): TimelessStatus
     case "shown": {
       followDatabase(status, ctx, recorded.database);
       setDetails(status, ctx, recorded.database);
+      Object.assign(status, lostRestores(before, recorded.database));
       const quota = quotaCondition(status.observed?.used, recorded.database.sizeGb);
       if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
     }

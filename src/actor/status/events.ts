@@ -124,6 +124,18 @@ export function emitStatusEvents(env: OperationEnv, before: ExternalDatabase, af
   emitRelatedEvent(env, before, after);
   measureTimeToReady(env, before, after);
   emitSyncEvent(env, before, after);
+  emitLostRestore(env, before, after);
+}
+
+/** Only `lostRestores` changes a result after its transfer has ended. */
+function emitLostRestore(env: OperationEnv, before: ExternalDatabase, after: ExternalDatabase): void {
+  const wasComplete = (request: string) =>
+    before.status?.transferHistory?.some((each) => each.request === request && each.phase === "Complete");
+  const lost = after.status?.transferHistory?.find((each) =>
+    each.phase === "Failed" && wasComplete(each.request)
+  );
+  if (lost?.message === undefined) return;
+  emit(env, after, { type: "Warning", reason: "RestoreFailed", action: "Restore", note: lost.message });
 }
 
 function measureTimeToReady(env: OperationEnv, before: ExternalDatabase, after: ExternalDatabase): void {

@@ -66,6 +66,7 @@ export function createSecrets(transport: Transport): Secrets {
 
 function toSecret(value: unknown, call: Call): StoredSecret {
   const { metadata, type, immutable, data } = (value ?? {}) as Partial<StoredSecret>;
+  const managers = otherManagers((metadata ?? {}) as ManagedFields);
   return {
     metadata: {
       ...toMetadata(value, call),
@@ -74,6 +75,19 @@ function toSecret(value: unknown, call: Call): StoredSecret {
     },
     ...(type ? { type } : {}),
     ...(immutable === true ? { immutable } : {}),
+    ...(managers.length > 0 ? { otherManagers: Object.fromEntries(managers) } : {}),
     data: data ?? {},
   };
+}
+
+interface ManagedFields {
+  readonly managedFields?: readonly { manager?: string; fieldsV1?: { "f:data"?: object } }[];
+}
+
+function otherManagers({ managedFields = [] }: ManagedFields): [key: string, manager: string][] {
+  return managedFields.flatMap(({ manager, fieldsV1 }) => {
+    if (manager === undefined || manager === OPERATOR_NAME) return [];
+    const fields = Object.keys(fieldsV1?.["f:data"] ?? {}).filter((field) => field.startsWith("f:"));
+    return fields.map((field): [string, string] => [field.slice("f:".length), manager]);
+  });
 }

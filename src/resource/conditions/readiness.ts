@@ -13,7 +13,13 @@ import { isServerNewer } from "../model/drift.ts";
 import { repointTarget } from "../model/ownership.ts";
 import { isAdopted } from "../model/policies.ts";
 import { isObserveOnly } from "../model/spec.ts";
-import { bindingOf, passwordSourceOf, secretField, secretName } from "../model/users.ts";
+import {
+  bindingOf,
+  passwordSourceOf,
+  secretField,
+  secretName,
+  sharedPasswordWarning,
+} from "../model/users.ts";
 import { isOtherAccount } from "../queries/account.ts";
 import {
   awaitsSource,
@@ -319,5 +325,7 @@ function notesOf(ctx: Context): string[] {
     notes.push("Only the operator enforces deletion protection, because the provider does not support it.");
   }
   if (pollMs(ctx) > view.pollMs) notes.push(LONG_POLL_INTERVAL);
+  const shared = ctx.secrets.map(({ user }) => sharedPasswordWarning(object, user)).find(Boolean);
+  if (shared !== undefined) notes.push(shared);
   return notes;
 }

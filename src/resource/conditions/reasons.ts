@@ -357,16 +357,17 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   SecretConflict: {
     actionBy: "user",
     means:
-      "A Secret with this name exists and the resource does not own it, or the resource's Secret needs an update but is immutable.",
-    operator: "Leaves the Secret unchanged and checks it again within 20 seconds.",
+      "A Secret with this name exists and the resource does not own it, or the resource's Secret needs an update but is immutable, or another writer keeps changing it.",
+    operator:
+      "Leaves the Secret unchanged and checks it again within 20 seconds. Undoes another writer's changes at intervals that grow to 5 minutes.",
     user:
-      "Choose another name in `spec.connectionSecretRef.name` or the user's `secretRef.name`, or delete an unrelated Secret so that the operator can create it. If you are renaming the resource that owns the Secret, set `spec.providerId` as the message says.",
+      "Choose another name in `spec.connectionSecretRef.name` or the user's `secretRef.name`, or delete an unrelated Secret so that the operator can create it. If you are renaming the resource that owns the Secret, set `spec.providerId` as the message says. If another controller provides the password, let it write its own Secret, and name that in `passwordSecretRef`.",
     commands: [`${PATCH} '{"spec":{"connectionSecretRef":{"name":"orders-login"}}}'`],
   },
   PasswordUnavailable: {
     actionBy: "user",
     means:
-      "The Secret in a `passwordSecretRef` is missing, lacks its label or key, or holds an invalid password.",
+      "The Secret in a `passwordSecretRef` is missing, lacks its label or key, or holds a password that is invalid or shorter than the class's `allowed.minPasswordLength`.",
     operator: "Generates no password. A new login waits, and an existing one keeps its password.",
     user: "Create or correct that Secret, as the message says.",
   },

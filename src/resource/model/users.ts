@@ -62,8 +62,28 @@ export function passwordSourceOf(
   const index = usersOf(object).findIndex(({ name }) => name === user);
   const ref = (user === undefined ? specOf(object) : usersOf(object)[index])?.passwordSecretRef;
   if (ref === undefined || specProblem(object) !== undefined) return undefined;
-  const field = user === undefined ? "spec.passwordSecretRef" : `spec.users[${index}].passwordSecretRef`;
-  return { name: ref.name, key: ref.key ?? "password", field };
+  return { name: ref.name, key: ref.key ?? "password", field: passwordField(object, user) };
+}
+
+/** Returns the path of a user's `passwordSecretRef`, for use in a message. */
+export function passwordField(object: ExternalDatabase, user: string | undefined): string {
+  if (user === undefined) return "spec.passwordSecretRef";
+  return `spec.users[${usersOf(object).findIndex(({ name }) => name === user)}].passwordSecretRef`;
+}
+
+/** Returns a warning if a user takes its password from the same key as a user with another access. */
+export function sharedPasswordWarning(
+  object: ExternalDatabase,
+  user: string | undefined,
+): string | undefined {
+  const own = passwordSourceOf(object, user);
+  const shared = own && [undefined, ...usersOf(object).map(({ name }) => name)]
+    .filter((other) => grantedAccess(object, other) !== grantedAccess(object, user))
+    .map((other) => passwordSourceOf(object, other))
+    .find((source) => source?.name === own.name && source.key === own.key);
+  if (own === undefined || shared === undefined) return undefined;
+  return `${own.field} and ${shared.field} name the same password, so each user can log in with the other's ` +
+    "access. Give each its own key, with a new value.";
 }
 
 /** Returns the names of the Secrets in all users' `passwordSecretRef`. */

@@ -362,7 +362,8 @@ export function secretWriteDueAt(ctx: Context): number {
   // the Secret first, so it finds a deletion or an edit.
   if (secret.published.invalid && !view.secretsListed) return NOW;
   if (isSecretInSync(ctx)) {
-    return hasObsoleteSecret(ctx) ? NOW : Math.min(rotationDueAt(ctx), sourceDueAt(ctx));
+    const recheckAt = view.secretsListed ? NEVER : secret.repairs.recheckAt(secret.servedAt);
+    return hasObsoleteSecret(ctx) ? NOW : Math.min(rotationDueAt(ctx), sourceDueAt(ctx), recheckAt);
   }
   return informerWaitEndsAt(ctx);
 }

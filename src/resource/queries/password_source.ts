@@ -26,7 +26,8 @@ export function sourceDueAt(ctx: Context): number {
   if (source === undefined) return NEVER;
   const read = sourceRead(ctx);
   if (read === undefined || published.invalid) return NOW;
-  const poll = read.at + pollMs(ctx);
+  if (read.minLength !== ctx.view.class.allowed?.minPasswordLength) return NOW;
+  const poll = read.at + Math.min(pollMs(ctx), ctx.view.pollMs);
   if (!passwordSources?.listed) return poll;
   const watched = passwordSources.versionOf(object.metadata.namespace, source.name);
   if (watched === read.version) return NEVER;

@@ -8,6 +8,7 @@ import { LONG_AGO, NEVER } from "../../util/clock.ts";
 import type { ObservedSecret, OwnSecret } from "../model/connection_secret.ts";
 import type { PasswordSource } from "../model/users.ts";
 import type { Backoff } from "./backoff.ts";
+import { RepairLog } from "./repair_log.ts";
 
 /** A change that the Secret informer reports. */
 export interface SecretEvent {
@@ -41,6 +42,8 @@ export interface SourceRead {
   readonly version: string | undefined;
   /** The resourceVersion that the watch had at that time. */
   readonly watched: string | undefined;
+  /** The class's `allowed.minPasswordLength` at that time. */
+  readonly minLength: number | undefined;
   /** Why the source is of no use, and the fix. */
   readonly problem: string | undefined;
 }
@@ -111,6 +114,7 @@ export class SecretStore {
   readonly published: Readonly<SecretCache> = new SecretCache();
   /** The Secret that holds the next password until it is published. */
   readonly pending: Readonly<SecretCache> = new SecretCache();
+  readonly repairs: Readonly<RepairLog> = new RepairLog();
   /** The password that this process last set. */
   password: AcceptedPassword | undefined;
   /** The last read of `passwordSecretRef`. It is set once the user's Secrets follow what was read. */

@@ -183,6 +183,10 @@ export class TestCluster {
     await this.request("PATCH", `${CLASSES}/${name}`, { spec: { parameters } });
   }
 
+  async allow(allowed: object): Promise<void> {
+    await this.request("PATCH", `${CLASSES}/production`, { spec: { allowed } });
+  }
+
   /** Writes the Secret `vault`, which a `passwordSecretRef` may name. */
   async choosePassword(password: string): Promise<void> {
     const data = { password: btoa(password) };

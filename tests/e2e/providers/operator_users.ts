@@ -49,6 +49,16 @@ export async function takesChosenPasswords(f: SqlFixture): Promise<void> {
   await cluster.reports("shop", "PasswordUnavailable", "newline");
   assertEquals([await readAll(), await working(first)], [first, [true, true]]);
 
+  await cluster.allow({ minPasswordLength: 12 });
+  await cluster.choosePassword("not ASCII: é");
+  await cluster.reports("shop", "PasswordUnavailable", "12 to 255");
+  await cluster.choosePassword("eleven-long");
+  await cluster.reports("shop", "PasswordUnavailable", "minPasswordLength");
+  assertEquals([await readAll(), await working(first)], [first, [true, true]]);
+  await cluster.allow({ minPasswordLength: 11 });
+  await published("eleven-long");
+  await cluster.allow({ minPasswordLength: null });
+
   // PostgreSQL would take this text as a hash, if it were sent as it is.
   const longest = PRINTABLE.repeat(3).slice(0, 255);
   for (const password of [`md5${"0".repeat(32)}`, "x", longest]) {
@@ -61,6 +71,18 @@ export async function takesChosenPasswords(f: SqlFixture): Promise<void> {
   await cluster.create("shop", { ...spec, recoveryWindow: "0s" });
   assertEquals(await working(await published(longest)), [true, true]);
   await cluster.delete("shop");
+
+  // Another controller merges its password into a connection Secret, until the tenant follows the advice.
+  await cluster.until("the name of the other writer", async () => {
+    const data = { password: btoa(longest) };
+    await cluster.request("PATCH", `${SECRETS}/orders-connection?fieldManager=vault-sync`, { data });
+    const ready = (await cluster.get("orders"))!.status!.conditions!.find(({ type }) => type === "Ready")!;
+    return ready.status === "False" && ready.message.includes("vault-sync");
+  });
+  await cluster.edit("orders", { passwordSecretRef });
+  await cluster.ready("orders");
+  const secret = await cluster.secret("orders") as Credentials;
+  assertEquals([secret.password, await works(f, secret)], [longest, true]);
   await cluster.delete("orders");
   await cluster.stop([PRINTABLE, "with a newline"]);
 }

@@ -17,6 +17,7 @@ import { runPlugin } from "../../support/plugin.ts";
 import { replacedIn } from "../../support/points.ts";
 import { sample, STRIDE } from "../../support/sample.ts";
 import { requestTransfer, restoreOf } from "../../support/transfers/requests.ts";
+import { backUp } from "../../support/transfers/server_backup.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { FROM_SOURCE, setUp } from "./copy_rig.ts";
 
@@ -498,3 +499,29 @@ restoreTest("a restore is canceled if the status loses the database's ID", async
   rig.world.editStatus("source", { providerId: undefined });
   await assertNeverSwaps(rig, "Canceled");
 });
+
+for (const [kind, args] of [["restore", "--from=copy"], ["undo", "--undo"]]) {
+  restoreTest(
+    `a finished ${kind} that a failover loses is reported once, and can be repeated`,
+    async (rig) => {
+      const { world, transfers, command, data, phase } = rig;
+      const results = () => world.get("source")!.status!.transferHistory!.map((each) => each.phase);
+      await command();
+      const before = data();
+      const failOver = backUp(transfers, "a");
+      await command(args);
+      const after = data();
+      failOver();
+      await world.run(2 * POLL_INTERVAL);
+      assertEquals([data(), phase(), results()], [before, "Failed", ["Failed", "Complete"]]);
+
+      rig.process.crash();
+      rig.start();
+      await world.run(POLL_INTERVAL);
+      await command(args);
+      await world.run(2 * POLL_INTERVAL);
+      assertEquals([data(), results()], [after, ["Complete", "Failed", "Complete"]]);
+      assertEquals(world.events.filter(({ reason }) => reason === "RestoreFailed").length, 1);
+    },
+  );
+}

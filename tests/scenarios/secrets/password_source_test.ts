@@ -88,6 +88,19 @@ sourceTest("a user's password follows its own source", async (rig, world) => {
   assertEquals(rig.secret(), main);
 }, { users: [{ ...REPORTS, ...FROM_VAULT }] });
 
+sourceTest("a reader that shares the owner's password causes a warning", async (rig, world) => {
+  const warnings = () => world.events.filter(({ reason }) => reason === "PasswordShared").length;
+  const isNoted = () => world.message("orders").includes("spec.users[0].passwordSecretRef");
+  assertEquals([warnings(), isNoted()], [1, true]);
+
+  world.secrets.store.edit(VAULT, { reports: btoa(SECOND_VALUE) });
+  const migrator = { name: "migrator", access: "Owner", ...FROM_VAULT } as const;
+  rig.edit({ users: [{ ...REPORTS, passwordSecretRef: { name: VAULT.name, key: "reports" } }, migrator] });
+  await publishes(rig, SECOND_VALUE, READER);
+  await world.available("orders");
+  assertEquals([warnings(), isNoted()], [1, false]);
+}, { ...FROM_VAULT, users: [{ ...REPORTS, ...FROM_VAULT }] });
+
 Deno.test("a new database waits for a source that arrives later, without being stalled", () =>
   inWorld({ passwords: "always" }, async (world) => {
     const rig = new LoginsRig(world);
@@ -258,14 +271,14 @@ sourceTest(
   },
 );
 
-Deno.test("without a watch, a new value arrives with the next poll or reconcile", () =>
+Deno.test("without a watch, a new value arrives with the class's next poll or a reconcile", () =>
   inWorld({ passwords: "always" }, async (world) => {
     world.secrets.fault = ({ verb }) => {
       if (verb === "list") throw new KubeError("forbidden", "secrets is forbidden", { status: 403 });
     };
     put(world, FIRST);
     const rig = new LoginsRig(world);
-    await provision(world, "orders", FROM_VAULT);
+    await provision(world, "orders", { ...FROM_VAULT, pollInterval: "12h" });
     put(world, SECOND_VALUE);
     await publishes(rig, SECOND_VALUE, MAIN, POLL_INTERVAL + MINUTE);
     put(world, FIRST);

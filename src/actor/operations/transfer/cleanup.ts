@@ -26,6 +26,7 @@ import {
   phaseTime,
 } from "../../../resource/model/transfer.ts";
 import { backupsOf } from "../../../resource/queries/backups.ts";
+import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { restorePointsStatus } from "../../../resource/queries/restore_points.ts";
 import { FAILURE_FIELD } from "../../../resource/queries/schedule.ts";
 import {
@@ -138,17 +139,19 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
   if (isScheduled(ended.kind)) return await endScheduled(run, ended.kind, ended);
   const earlier = object.status?.transferHistory?.filter(({ request }) => request !== ended.request) ?? [];
   await writeTransfer(run, ended, {
-    transferHistory: [historyEntry(ended), ...earlier].slice(0, TRANSFER_LIMITS.history),
+    transferHistory: [historyEntry(run, ended), ...earlier].slice(0, TRANSFER_LIMITS.history),
     restorePoints: restorePointsStatus(run.stores.context()),
     ...(ended.kind === "Backup" && next === "Complete" && { internal: { backupFailure: undefined } }),
   });
   emitResult(run, ended);
 }
 
-function historyEntry(ended: EndedTransfer): HistoryEntry {
+function historyEntry({ ctx }: OperationRun, ended: EndedTransfer): HistoryEntry {
   const { attempt: _attempt, sourceBytes: _bytes, ...entry } = ended;
   const { uid: _uid, className: _class, ...source } = ended.source;
-  return { ...entry, source };
+  const hasSwapped = ended.phase === "Complete" && (ended.kind === "Restore" || ended.kind === "Undo");
+  const record = hasSwapped ? presentDatabase(ctx)?.transfers : undefined;
+  return { ...entry, source, ...(record && { generation: record.generation }) };
 }
 
 async function endScheduled(run: OperationRun, kind: ScheduledKind, ended: EndedTransfer): Promise<void> {

@@ -85,10 +85,12 @@ finish() {
 complete_target() {
   finish 2> restore.log || return
   # Autovacuum makes up for a failed ANALYZE. After a lost connection, the source's code could still be running.
-  [ -z "$ANALYZE" ] || sql TARGET -c 'SET statement_timeout = 60000' -c "$ANALYZE"
+  [ -z "$ANALYZE" ] || sql TARGET -c 'SET statement_timeout = 60000' -c "$ANALYZE" 2> restore.log
   analyzed=$?
+  grep -a '^ERROR' restore.log >&2
   [ $analyzed = 0 ] || printf '\n%s\n' "$UNANALYZED" >> outcome
   [ $analyzed -le 1 ] && is_sealed && return
+  [ $analyzed -gt 1 ] && lost_connection && return 1
   echo "ERROR: The access to the new database changed or was lost during the restore." \
     "Remove any code from the source that alters roles or the database." | cat - seal.log > restore.log
   return 1
@@ -121,6 +123,9 @@ elif filled_disk; then
   code=74 # EX_IOERR
 elif is_bad_backup; then
   code=65 # EX_DATAERR
+elif lost_connection; then
+  advice="Unless the server or the network failed, a proxy probably closed it while it was silent, as during a long statement."
+  cause="The connection to $(lost_server) was lost. $advice Ask an administrator to raise the proxy's idle timeout.${cause:+ $cause}"
 fi
 echo "${cause:=pg_dump or pg_restore was ended without an error message.}" >&2
 echo "$cause" > "$RESULT_FILE"

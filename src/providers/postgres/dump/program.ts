@@ -76,16 +76,27 @@ const SETTINGS = [
 ];
 
 /**
+ * Sends a message once a second from a loop that declares `beat`. A proxy closes a silent connection, and does not
+ * count TCP keepalives. `client_min_messages` does not apply to INFO.
+ */
+const HEARTBEAT =
+  "IF clock_timestamp() > beat + interval '1 s' THEN RAISE INFO 'waiting'; beat := clock_timestamp(); END IF;";
+
+/**
  * Runs on the source for as long as the dump has a session, so it also works if the pod is cut off or frozen.
  *
  * A migration with a short `lock_timeout` never waits for long, but tries again. With `givesWay`, the watchdog
  * therefore ends the dump during the second wait that it sees, and prints `gave_way`.
  *
  * Reading the locks of thousands of tables takes milliseconds, so its pauses grow to keep it near 3% of a core.
+ *
+ * A heartbeat that cannot be sent would end or block the watchdog. So its connection times out later than the dump's,
+ * and it falls silent beside an idle dump before the buffers of a frozen pod are full.
  */
 const watchdog = (givesWay: boolean) =>
-  `SET copy.outcome = '';
-DO $$ DECLARE dump int[]; waits timestamptz[]; first_wait timestamptz; began timestamptz; BEGIN LOOP
+  `SET copy.outcome = ''; SET tcp_user_timeout = 0;
+DO $$ DECLARE dump int[]; waits timestamptz[]; first_wait timestamptz; began timestamptz; beat timestamptz := now();
+BEGIN LOOP
   began := clock_timestamp();
   PERFORM pg_stat_clear_snapshot();
   dump := array(SELECT pid FROM pg_stat_activity WHERE usename = session_user AND application_name = 'pg_dump');
@@ -101,6 +112,9 @@ DO $$ DECLARE dump int[]; waits timestamptz[]; first_wait timestamptz; began tim
     RAISE 'The dump was ended because it blocked another session of the source for ${BLOCKING_SECONDS} seconds. '
       'Run migrations and other statements that lock whole tables at another time, or replace TRUNCATE with DELETE.';
   END IF;
+  IF NOT EXISTS (SELECT FROM pg_stat_activity
+    WHERE pid = ANY(dump) AND state ^@ 'idle' AND state_change < began - interval '5 minutes') THEN ${HEARTBEAT}
+  END IF;
   PERFORM pg_sleep(least(1, greatest(0.1, 30 * extract(epoch FROM clock_timestamp() - began))));
 END LOOP; END $$;
 SHOW copy.outcome`;
@@ -111,12 +125,15 @@ SHOW copy.outcome`;
  */
 const AWAIT_START = `SET copy.may_start = :'may_start';
 \\! touch "$READY_FILE"
-DO $$ DECLARE deadline timestamptz := clock_timestamp() + interval '${START_TIMEOUT}'; may_start boolean; BEGIN LOOP
+DO $$ DECLARE deadline timestamptz := clock_timestamp() + interval '${START_TIMEOUT}'; may_start boolean;
+  beat timestamptz := now();
+BEGIN LOOP
   EXECUTE format('SELECT (%s)', current_setting('copy.may_start')) INTO may_start;
   EXIT WHEN may_start;
   IF clock_timestamp() > deadline THEN
     RAISE 'The operator did not allow the dump to start within ${START_TIMEOUT}.';
   END IF;
+  ${HEARTBEAT}
   PERFORM pg_sleep(0.02);
   COMMIT;
 END LOOP; END $$;`;
@@ -222,7 +239,7 @@ function loadVariables(plan: CopyPlan): Record<string, string> {
     GRANTEES: encodeGrantees(grantees),
     FINISH_TARGET: finish.join("\n"),
     SCHEMA_ONLY: plan.trial === "Schema" ? "true" : "",
-    ANALYZE: plan.trial ? "" : "ANALYZE",
+    ANALYZE: plan.trial ? "" : "ANALYZE VERBOSE", // Its messages keep the connection busy.
     UNANALYZED,
   };
 }

@@ -13,8 +13,16 @@ server_trouble='FATAL|PANIC|canceling statement|terminating |deadlock detected|c
 server_trouble+='|could not .* (file|directory|segment|blocks?) |No space left|quota|temp_file_limit'
 server_trouble+='|out of (shared )?memory|invalid page|is not accepting commands'
 
-# Matches what libpq reports when a server's process ends without a message.
+# Matches what libpq reports when a server's process or a proxy ends a connection without a message.
 connection_cut='server closed the connection|SSL (SYSCALL )?error|no connection to the server'
+connection_cut+='|SSL connection has been closed|could not (send data to|receive data from) server'
+
+# A server that ends a session on purpose says why.
+lost_connection() { grep -aqE "$connection_cut" ./*.log && ! grep -aqE '(ERROR|FATAL|PANIC): ' ./*.log; }
+lost_server() {
+  if grep -aqsE "$connection_cut" watchdog.log dump.log; then use SOURCE; else use TARGET; fi
+  echo "$PGHOST:$PGPORT"
+}
 
 # Opens the FIFO as descriptor 4, which stays open until the script exits.
 open_stream() {

@@ -323,6 +323,11 @@ spec:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!has(self.min) || !has(self.max) || self.min <= self.max)
                           message: min must not be greater than max
                           optionalOldSelf: true
+                    minPasswordLength:
+                      description: "Fewest characters of a password in a passwordSecretRef. A shorter one is not applied, and its resource reports PasswordUnavailable. The server gets only a hash, so its own password policy does not apply. Default: no minimum."
+                      type: integer
+                      minimum: 1
+                      maximum: 255
                     minRotationInterval:
                       description: "Shortest rotation.interval. A resource that sets a shorter one reports NotAllowed, and rotates at this interval. Default: 1h."
                       type: string

@@ -843,6 +843,10 @@ spec:
                           type: string
                           maxLength: 4096
                         x-kubernetes-list-type: atomic
+                      generation:
+                        description: The generation of the data after a restore or an undo. A server that reports a lower one has lost that transfer.
+                        type: integer
+                        minimum: 0
                     required:
                       - phase
                       - request
