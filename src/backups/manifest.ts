@@ -105,7 +105,14 @@ const endMarkerSchema = z.object({ format, time, tags });
 /** The record of a purge, with the database's last tags. */
 export type EndMarker = z.infer<typeof endMarkerSchema>;
 
-const dismissalSchema = z.object({ format, time, tags, reason: z.enum(["Skipped", "Restored", "Replaced"]) });
+const dismissalSchema = z.object({
+  format,
+  time,
+  tags,
+  reason: z.enum(["Skipped", "Restored", "Replaced"]),
+  /** When the database was restored into a later one with its name. Unlike `reason`, this outlasts the next marker. */
+  restoredAt: time.optional(),
+});
 
 /** The record that the tenant in `tags` does not need a database back. */
 export type Dismissal = z.infer<typeof dismissalSchema>;

@@ -34,6 +34,8 @@ export interface SeriesContents extends Series {
   readonly timeline: Timeline | undefined;
   /** Its own markers, readable or not. Times are in milliseconds since the epoch. */
   readonly markers: readonly { readonly time: number; readonly timeline: Timeline | undefined }[];
+  /** When this cluster restored the database into a later one. Like a recovery, that branches its history. */
+  readonly restoredAt: string | undefined;
   /** Whether the database has a later backup under another name. */
   readonly isRenamed: boolean;
   /** Newest first. With the origin `other`, only the newest is known. */
@@ -123,6 +125,7 @@ export function contentsOf(
       lastBackupAt,
       timeline,
       markers: markersOf(series),
+      restoredAt: valuesOf<Dismissal>([series], DISMISSAL)[0]?.restoredAt,
       isRenamed: !hasName(latestSeries([series, ...history])),
       ended: [...valuesOf<EndMarker>([series], END_MARKER), ...endedElsewhere].find((each) =>
         covers(each, [series])

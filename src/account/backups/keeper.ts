@@ -207,12 +207,11 @@ export class BackupKeeper {
       // Beside a listed cluster's backups, a person has not decided about an unlisted one's later timeline.
       const meant = known.some(isTrusted) ? known.filter(isTrusted) : known;
       const timeline = formatTimeline(latestTimeline(meant.map(({ timeline }) => timeline)));
-      const dismissal: Dismissal = {
-        reason,
-        tags: { ...tags, [TAG.timeline]: timeline },
-        time: this.#markerTime(catalog, series.databaseKey),
-      };
-      return catalog.write(`${seriesIn(catalog.cluster, series)}/${DISMISSAL}`, dismissal, signal);
+      const [path, time] = [seriesIn(catalog.cluster, series), this.#markerTime(catalog, series.databaseKey)];
+      const before = catalog.ofDatabase(series.databaseKey).find((each) => each.series === path);
+      const restoredAt = reason === "Restored" ? time : before?.restoredAt;
+      const dismissal: Dismissal = { reason, time, restoredAt, tags: { ...tags, [TAG.timeline]: timeline } };
+      return catalog.write(`${path}/${DISMISSAL}`, dismissal, signal);
     });
     this.requestSweep();
   }

@@ -43,11 +43,25 @@ export function pointsIn(
 /** Returns the backups and markers that unlisted clusters have among these series. */
 export function unlistedIn(all: readonly SeriesContents[]): UnlistedEvidence[] {
   return all.filter((each) => !isTrusted(each)).flatMap((series) => {
-    const { cluster, ended, markers } = series;
+    const { cluster, ended, markers, restoredAt } = series;
+    const restores = restoredAt === undefined ? [] : [Date.parse(restoredAt)];
     const kind = ended === undefined ? "backup" : "backupOfPurged";
     return [
       ...pointsIn([series]).map((each): UnlistedEvidence => ({ ...each, kind })),
       ...markers.map((each): UnlistedEvidence => ({ ...each, cluster, kind: "marker" })),
+      // The database that got the data has its backups under another key. They amount to a later timeline.
+      ...restores.map((time): UnlistedEvidence => ({
+        cluster,
+        time,
+        timeline: { start: time },
+        kind: "backup",
+      })),
     ];
   });
+}
+
+/** Returns when one database was last restored into another, in milliseconds since the epoch, if it ever was. */
+export function restoreTimeIn(all: readonly SeriesContents[]): number | undefined {
+  const times = all.flatMap(({ restoredAt }) => restoredAt === undefined ? [] : Date.parse(restoredAt));
+  return times.length === 0 ? undefined : Math.max(...times);
 }

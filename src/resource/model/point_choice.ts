@@ -61,6 +61,8 @@ export interface History {
   readonly own?: Timeline | undefined;
   /** The last backup of that timeline that the resource's status has seen. */
   readonly lastBackup?: Pick<Point, "name" | "time"> | undefined;
+  /** The last backup of each earlier database that was restored into this one, and has gone on since. */
+  readonly revived?: readonly Point[];
   readonly unlisted?: readonly UnlistedEvidence[];
   /** The folders that may be a cluster's, and cannot be listed. */
   readonly unlistableFolders?: readonly string[];
@@ -140,8 +142,12 @@ function verdictOn(history: History, latest: Timeline, end: Point | undefined): 
   const by = takersOf(history, latest, end);
   if (by.length > 0) return { outcome: "takenOver", by };
   const rivals = rivalsOf(history, latest);
-  if (rivals.length > 0) {
-    return { outcome: "forked", ends: [end, ...rivals.flatMap((each) => endOf(history, each) ?? [])] };
+  const revived = own === undefined ? history.revived?.filter(({ time }) => time > latest.start) ?? [] : [];
+  if (rivals.length + revived.length > 0) {
+    return {
+      outcome: "forked",
+      ends: [end, ...rivals.flatMap((each) => endOf(history, each) ?? []), ...revived],
+    };
   }
   // A flaw comes last, because its advice would hide a takeover or a fork.
   const { flaw, name } = unreadableRival(history, latest) ?? end;

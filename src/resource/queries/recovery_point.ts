@@ -10,7 +10,8 @@ import type { Backup } from "../../backups/manifest.ts";
 import { isTrusted, lastRestoreTime, type SeriesContents } from "../../backups/series.ts";
 import { timelineOf } from "../../backups/timeline.ts";
 import type { Context } from "../context.ts";
-import { pointsIn, unlistedIn } from "../model/evidence.ts";
+import { pointsIn, restoreTimeIn, unlistedIn } from "../model/evidence.ts";
+import { databasesIn } from "../model/lost_databases.ts";
 import {
   choosePoint,
   type Evidence,
@@ -84,19 +85,25 @@ export function historyOf(ctx: Context, keys: readonly string[] = keysOf(ctx)): 
   const seriesOf = (key: string) => related.filter(({ databaseKey }) => databaseKey === key);
   const open = new Set(backupsOf(ctx, related.filter(isTrusted)));
   const restored = keys.length === 0 ? [] : restoredSeries(ctx).map(({ databaseKey }) => databaseKey);
-  const points = gather([...keys, ...restored], (key) => [
-    ...movedPoints(ctx, key),
-    ...pointsIn(
-      seriesOf(key).filter(isTrusted),
-      (each) => open.has(each) ? flawOf(ctx, each) : "otherTenant",
-    ),
-  ]).sort((a, b) => b.time - a.time);
+  const backupsIn = (series: readonly SeriesContents[]) =>
+    pointsIn(series.filter(isTrusted), (each) => open.has(each) ? flawOf(ctx, each) : "otherTenant");
+  const points = gather(
+    [...keys, ...restored],
+    (key) => [...movedPoints(ctx, key), ...backupsIn(seriesOf(key))],
+  )
+    .sort((a, b) => b.time - a.time);
+  const revived = databasesIn(backups?.unended ?? []).flatMap(({ databaseKey, series }) => {
+    const restoredAt = restoreTimeIn(seriesOf(databaseKey).filter(isTrusted));
+    if (databaseKey === keys[0] || restoredAt === undefined) return [];
+    return backupsIn(series).find(({ time }) => time > restoredAt) ?? [];
+  });
   return {
     now: wallNow,
     points: points.map((each) => wasEmptied(each, points) ? { ...each, flaw: "emptied" } : each),
     ...(keys.length > 0 && keys[0] === ownKeyOf(ctx) &&
       { own: ownTimeline(ctx), lastBackup: rememberedBackup(ctx) }),
     unlisted: gather(keys, (key) => unlistedIn(seriesOf(key))),
+    revived,
     unlistableFolders,
     missingClusters: (backups === undefined ? recovery?.previousClusters : backups.missingClusters) ?? [],
   };

@@ -87,7 +87,9 @@ Deno.test("a lost server", async (t) => {
         value: { ...status, internal: { ...status?.internal, scheduledTransfer: undefined } },
       }])
     );
-    assertStringIncludes(await site.refused("recover shared --yes"), "already has this database");
+    await site.refused("recover shared --yes");
+    const again = `restore db --from=${backupsIn(status)![0]!.name} --yes`;
+    assertStringIncludes(await site.refused(again), "already has this database");
   });
 
   await step("lets a new resource start empty only once it skips the lost database", async () => {

@@ -202,6 +202,21 @@ for (const answer of ["restored", "skipped"]) {
   );
 }
 
+test("a restore into a database that started empty branches the history too", async (first, regions) => {
+  first.halt();
+  const second = await start(regions, "second", { bucket: undefined, previousClusters: ["first"] });
+  second.configure({ bucket: "main" });
+  await run(second, restoresIn(await run(second, RECOVER, 1, []))[0]!, 0, [1]);
+  await second.backUp(2);
+  await first.resume();
+  await first.backUp(3);
+  const third = await start(regions, "third", { previousClusters: ["first"] });
+  await run(third, RECOVER, 1);
+  third.configure({ previousClusters: ["first", "second"] });
+  await run(third, RECOVER, 1);
+  await run(third, `${RECOVER} --ignore-cluster=second`, 0, [1, 3]);
+});
+
 test("only a person chooses a backup that is dated in the future", async (first) => {
   await first.backUpMisdated(2);
   await run(first, LATEST, 1, [1, 2]);

@@ -161,7 +161,7 @@ export class StoryPlayer {
   }
 
   /** Takes the first advice whose condition holds. The administrator knows which clusters are lost. */
-  async #follow(region: Region, output: string, flags: Set<string>): Promise<unknown> {
+  async #follow(region: Region, output: string, flags: Set<string>): Promise<void> {
     const { previousClusters, bucket } = region.settings;
     const lost = [...this.#lost].find((each) =>
       each !== region && !previousClusters.includes(each.id) && output.includes(`"${each.id}"`)
@@ -170,7 +170,7 @@ export class StoryPlayer {
     const [missing] = /(?<=lists the previous cluster )\w+/.exec(output) ?? [];
     if (missing !== undefined && this.regions.copyFolder(missing, bucket!)) return;
     const flag = output.match(/--ignore-cluster=\w+/g)?.find((each) => !flags.has(each));
-    if (flag !== undefined) return flags.add(flag);
+    if (flag !== undefined) return void flags.add(flag);
     if (output.includes("apply its manifest again")) return await region.apply();
 
     // Only where the message leaves the choice to a person does the administrator use what it knows of the rows.
@@ -183,7 +183,7 @@ export class StoryPlayer {
       ? `restore orders --from=${wanted} --yes`
       : undefined;
     const command = known ?? commands[0] ?? named;
-    if (command !== undefined) return await region.edb(command);
+    if (command !== undefined) return void await region.edb(command);
     const [, ids] = /"kubectl annotate edb orders [^"]*=([^"]+)"/.exec(output) ?? [];
     // A database that already has the rows needs no earlier one.
     if (ids !== undefined && region.rows?.length) {

@@ -111,6 +111,7 @@ const TABLE: [situation: string, history: Partial<History>, outcome: string][] =
   ],
 
   ["a listed timeline is later than the resource's", { own: FIRST, points: [a40, b30] }, "fork of b30 a40"],
+  ["a database that was restored into this one went on", { revived: [b30] }, "fork of a10 b30"],
   ["an older timeline went on, for a new resource", { points: [a40, b30, a10] }, "fork of b30 a40"],
   [
     "a fork is behind a doubt",
