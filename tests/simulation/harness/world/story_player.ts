@@ -59,6 +59,8 @@ export class StoryPlayer {
       case "cleanUp":
         return await this.#returnRegion(step);
       case "migrate": {
+        // Otherwise, the old cluster would be a successor that left no backup.
+        if (this.#oracle.isExempt) await this.#work();
         const next = this.#add(active.settings.bucket, []);
         await next.migrateFrom(active);
         return await this.#use(next, "liveData");
@@ -179,7 +181,7 @@ export class StoryPlayer {
     const known = output.includes("forked")
       ? commands.find((each) => each.includes(`=${wanted} `))
       : undefined;
-    const named = output.includes("name an older point")
+    const named = output.includes("name an older point") && !region.rows?.length
       ? `restore orders --from=${wanted} --yes`
       : undefined;
     const command = known ?? commands[0] ?? named;
