@@ -8,6 +8,7 @@ import { fastCloud } from "../support/operator.ts";
 import { inOrder } from "../support/steps.ts";
 import { runOperator } from "./support.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
+import { eventually } from "../../support/eventually.ts";
 
 const kube = await sharedKube();
 await installCrd(kube);
@@ -102,4 +103,16 @@ Deno.test("foreground deletion keeps the Secret of a retained or protected datab
   await ns.allGone();
   assertEquals(await ns.secret("protected-connection"), undefined);
   assert(await ns.secret("retained-connection"));
+});
+
+Deno.test("a writer that keeps replacing the password is named", async () => {
+  const ns = await Namespace.create(kube);
+  await using _operator = await runOperator(ns, fastCloud());
+  await ns.provision("orders", { connectionSecretRef: {} });
+  const patch = JSON.stringify({ stringData: { password: "from-the-vault" } });
+  await eventually("the field manager in Ready", async () => {
+    await ns.kubectl(`patch secret ${SECRET} --field-manager=vault-sync -p ${patch}`);
+    const ready = await ns.kubectl('get edb orders -o jsonpath={.status.conditions[?(@.type=="Ready")]}');
+    return ready.includes("SecretConflict") && ready.includes("vault-sync");
+  }, 120_000);
 });

@@ -73,16 +73,17 @@ export async function takesChosenPasswords(f: SqlFixture): Promise<void> {
   await cluster.delete("shop");
 
   // Another controller merges its password into a connection Secret, until the tenant follows the advice.
-  await cluster.until("the name of the other writer", async () => {
+  await cluster.until("the conflict", async () => {
     const data = { password: btoa(longest) };
-    await cluster.request("PATCH", `${SECRETS}/orders-connection?fieldManager=vault-sync`, { data });
+    await cluster.request("PATCH", `${SECRETS}/orders-connection`, { data });
     const ready = (await cluster.get("orders"))!.status!.conditions!.find(({ type }) => type === "Ready")!;
-    return ready.status === "False" && ready.message.includes("vault-sync");
+    return ready.status === "False" && ready.message.includes("spec.passwordSecretRef");
   });
   await cluster.edit("orders", { passwordSecretRef });
   await cluster.ready("orders");
   const secret = await cluster.secret("orders") as Credentials;
-  assertEquals([secret.password, await works(f, secret)], [longest, true]);
+  using application = await f.connect(secret);
+  assertEquals([secret.password, application !== undefined], [longest, true]);
   await cluster.delete("orders");
   await cluster.stop([PRINTABLE, "with a newline"]);
 }

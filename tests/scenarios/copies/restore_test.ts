@@ -525,3 +525,14 @@ for (const [kind, args] of [["restore", "--from=copy"], ["undo", "--undo"]]) {
     },
   );
 }
+
+restoreTest("a restore stays complete when its database's record is rebuilt", async (rig) => {
+  const { world, classes, fields, id } = rig;
+  await rig.command();
+  world.cloud.edit(id, { tags: {} });
+  fields.set(id, { transfers: undefined });
+  classes.apply("gold", { ...GOLD, parameters: { rebuilds: "all" } });
+  await world.run(3 * POLL_INTERVAL);
+  assert(world.events.some(({ reason }) => reason === "RecordRebuilt"));
+  assertEquals(rig.phase(), "Complete");
+});
