@@ -126,7 +126,7 @@ async function write(
 
   const source = await findSource(context, existing, former, previousName);
   const chosen = await readChosenPassword(context, context.client);
-  const inputs = `${serializeDetails(desiredDetails(ctx))} ${chosen?.read.version}`;
+  const inputs = inputsOf(ctx, chosen);
   paceRepair(context, existing, inputs);
   const { published, pending } = advance(context, source && credentialsOf(source), usable, chosen);
   const purpose = { user, access, providerId: object.status?.providerId };
@@ -153,15 +153,26 @@ async function write(
   store.pending.put(summarizeOwn(stored, object, user, true), view.now);
   const isRewritten = published !== undefined && isComplete(desiredDetails(ctx, published));
   requireUnaltered(ctx, isRewritten ? secret : undefined, stored);
-  if (isRewritten && pending === undefined) {
-    // An admission controller may already have replaced the password in the response.
-    store.repairs.putWritten({
-      secret: { ...summarizeSecret(secret!), revision: published.revision },
-      inputs,
-    });
-  }
+  if (isRewritten) rememberWrite(context, secret!, { published, pending }, inputs);
   store.putSourceRead(chosen?.read);
   return [published, pending];
+}
+
+/** See `WrittenSecret.inputs`. */
+function inputsOf(ctx: Context, chosen: ChosenPassword | undefined): string {
+  return `${serializeDetails(desiredDetails(ctx))} ${chosen?.read.version}`;
+}
+
+function rememberWrite(
+  { ctx }: SecretWrite,
+  stored: StoredSecret,
+  passwords: Passwords,
+  inputs: string,
+): void {
+  if (passwords.pending !== undefined) return; // Its publication must never wait.
+  // An admission controller may already have replaced the password in the response.
+  const secret = { ...summarizeSecret(stored), revision: passwords.published?.revision };
+  ctx.secret.repairs.putWritten({ secret, inputs });
 }
 
 function publishedSecretName(observed: ObservedSecret | undefined): string | undefined {

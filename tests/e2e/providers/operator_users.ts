@@ -50,7 +50,8 @@ export async function takesChosenPasswords(f: SqlFixture): Promise<void> {
   assertEquals([await readAll(), await working(first)], [first, [true, true]]);
 
   await cluster.allow({ minPasswordLength: 12 });
-  await cluster.choosePassword("not ASCII: é");
+  await cluster.choosePassword("");
+  // This shows that the operator has seen the class's change.
   await cluster.reports("shop", "PasswordUnavailable", "12 to 255");
   await cluster.choosePassword("eleven-long");
   await cluster.reports("shop", "PasswordUnavailable", "minPasswordLength");

@@ -1,9 +1,10 @@
 /** Transfers through a real HAProxy that closes silent connections. @module */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
+import { LONG } from "../../support/long.ts";
 import { backingUp, succeeds } from "../backups/provider_rig.ts";
 import { newCopy } from "../postgres/copies.ts";
-import { MAJORS, newServer, OPERATOR, providerOn, sql, withStore } from "../postgres/support.ts";
+import { newServer, OPERATOR, providerOn, sql, withStore } from "../postgres/support.ts";
 import { newTenant, outcome } from "../postgres/tenants.ts";
 import { runJob } from "../support/local_jobs.ts";
 import type { PostgresServer } from "../support/postgres.ts";
@@ -43,7 +44,7 @@ const slow = (seconds: number) =>
   `CREATE FUNCTION slow(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
     IF session_user ^@ 'db_copy_' THEN PERFORM pg_sleep(${seconds}); END IF; RETURN n; END $$;`;
 
-for (const major of MAJORS) {
+for (const major of LONG ? [15, 18] as const : [18] as const) {
   Deno.test(`PostgreSQL ${major}: transfers outlast a proxy's idle timeout, or name it`, async () => {
     await using server = await withStore(await newServer(major));
     await using proxy = await startProxy(server);
