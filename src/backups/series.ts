@@ -116,7 +116,7 @@ export function contentsOf(
     // are therefore in its own series with the same name.
     const recorders = trusted.filter(hasName);
     const endedElsewhere = valuesOf<EndMarker>(recorders, END_MARKER)
-      .filter(({ time }) => Date.parse(time) >= lastBackupTime(series));
+      .filter((each) => Date.parse(each.time) >= lastBackupTime(series) && !hasGoneOnBeside(series, each));
     return {
       ...place,
       ...sortFolders(series, isTrusted(series) ? recorders : [series]),
@@ -130,8 +130,13 @@ export function contentsOf(
       ended: [...valuesOf<EndMarker>([series], END_MARKER), ...endedElsewhere].find((each) =>
         covers(each, [series])
       ),
-      dismissals: valuesOf<Dismissal>(recorders, DISMISSAL)
-        .filter((each) => Date.parse(each.time) >= lastBackupTime(...trusted) && covers(each, trusted)),
+      dismissals: recorders.flatMap((recorder) =>
+        valuesOf<Dismissal>([recorder], DISMISSAL).filter((each) => {
+          // A returned cluster's backups do not change what this one has restored.
+          const rivals = recorder.origin === "own" && each.reason === "Restored" ? [recorder] : trusted;
+          return Date.parse(each.time) >= lastBackupTime(...rivals) && covers(each, trusted);
+        })
+      ),
     };
   });
   return contents.map((each) => each.origin === "previous" ? withHeirs(each, contents) : each);
@@ -140,6 +145,15 @@ export function contentsOf(
 /** A marker never ends or dismisses a later timeline than its own. */
 function covers(marker: EndMarker | Dismissal, series: readonly Pick<SeriesContents, "timeline">[]): boolean {
   return timelineOf(marker).start >= latestTimeline(series.map(({ timeline }) => timeline)).start;
+}
+
+/** Returns whether a series has gone on since a marker's later timeline started. Applications may have failed back to it. */
+function hasGoneOnBeside(
+  series: Pick<SeriesContents, "timeline" | "lastBackupAt">,
+  marker: EndMarker,
+): boolean {
+  const { start } = timelineOf(marker);
+  return series.timeline !== undefined && series.timeline.start < start && lastBackupTime(series) > start;
 }
 
 /** Gives each backup of a previous cluster the tags of this cluster's next backup or marker. */

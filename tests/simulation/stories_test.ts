@@ -1,5 +1,5 @@
 /**
- * Stories with several clusters, which the oracles alone judge. `tests/long/bugs.ts` has a bug for each.
+ * Stories with several clusters, which the oracles alone judge. `tests/long/bugs.ts` has bugs for the first three.
  *
  * @module
  */
@@ -17,6 +17,14 @@ const STORIES: Record<string, Step[]> = {
     list: "empty",
     hasLateBucket: true,
   }],
+  "they fail back, and the other cluster's database is purged": [{ do: "loseRegion" }, { do: "failBack" }, {
+    do: "cleanUp",
+  }, { do: "loseRegion" }],
+  "a region returns between a restore into an empty start and its backup": [
+    { do: "loseRegion", hasLateBucket: true, staysWithoutBackup: true },
+    { do: "returnRegion" },
+    { do: "loseServer" },
+  ],
 };
 
 for (const [what, story] of sample(Object.entries(STORIES))) {

@@ -87,11 +87,10 @@ export function historyOf(ctx: Context, keys: readonly string[] = keysOf(ctx)): 
   const restored = keys.length === 0 ? [] : restoredSeries(ctx).map(({ databaseKey }) => databaseKey);
   const backupsIn = (series: readonly SeriesContents[]) =>
     pointsIn(series.filter(isTrusted), (each) => open.has(each) ? flawOf(ctx, each) : "otherTenant");
-  const points = gather(
-    [...keys, ...restored],
-    (key) => [...movedPoints(ctx, key), ...backupsIn(seriesOf(key))],
-  )
-    .sort((a, b) => b.time - a.time);
+  const points = gather([...keys, ...restored], (key) => {
+    const until = keys.includes(key) ? Infinity : lastRestoreTime(seriesOf(key));
+    return [...movedPoints(ctx, key), ...backupsIn(seriesOf(key))].filter(({ time }) => time <= until);
+  }).sort((a, b) => b.time - a.time);
   const revived = databasesIn(backups?.unended ?? []).flatMap(({ databaseKey, series }) => {
     const restoredAt = restoreTimeIn(seriesOf(databaseKey).filter(isTrusted));
     if (databaseKey === keys[0] || restoredAt === undefined) return [];

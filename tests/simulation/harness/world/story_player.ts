@@ -185,7 +185,9 @@ export class StoryPlayer {
       ? `restore orders --from=${wanted} --yes`
       : undefined;
     const command = known ?? commands[0] ?? named;
-    if (command !== undefined) return void await region.edb(command);
+    // After failing back, the database in use is not replaced with the one that the applications have left.
+    const isInUse = region === this.#active && region.rows !== undefined;
+    if (command !== undefined && !isInUse) return void await region.edb(command);
     const [, ids] = /"kubectl annotate edb orders [^"]*=([^"]+)"/.exec(output) ?? [];
     // A database that already has the rows needs no earlier one.
     if (ids !== undefined && region.rows?.length) {
