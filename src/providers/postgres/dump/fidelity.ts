@@ -289,13 +289,15 @@ export function withWholeStatements(
   return messages.findLast((text) => text.length <= MAX_ADVICE) ?? messages[0]!;
 }
 
+const USE_TEMPLATE = "With them in the class's template, copies and restores need no administrator.";
+
 /** Returns how to restore a source into the empty target. Throws `rejected` if the target cannot hold it. */
 export function compare(
   source: Contents,
   target: Contents,
   { name: database }: CatalogEntry,
   noun: Noun,
-  aboutTemplate = "With them in the class's template, copies and restores need no administrator.",
+  templateProblem?: string,
 ): { readonly skip: readonly string[] } & Differences {
   const create = installStatements(source, target);
   if (create.length > 0) {
@@ -303,7 +305,7 @@ export function compare(
       withWholeStatements(
         create,
         (statements) =>
-          `The owner cannot install the source's extensions. ${aboutTemplate} ` +
+          `The owner cannot install the source's extensions. ${templateProblem ?? USE_TEMPLATE} ` +
           askToRun(statements.join("; "), `in database ${database}`),
       ),
     );
