@@ -286,7 +286,7 @@ export class ServerPool {
     const session = new Session(this, client, call, this.options.onStatement, database, inStore);
     let clean = false;
     try {
-      if (!("user" in this.target) && !this.#writable.has(client)) await client.query(`SET ${READ_WRITE}`);
+      if (!("user" in this.target) && !this.#writable.has(client)) await session.query(`SET ${READ_WRITE}`);
       this.#writable.add(client);
       const result = await work(session);
       clean = true;
