@@ -21,6 +21,7 @@ async function run(...actions: TimedAction[]): Promise<string[]> {
   const { violation, coverage } = await runPlan({
     ...EMPTY_PLAN,
     chaosMs: Math.max(...actions.map(({ at }) => at), 110_000) + 10_000,
+    adoption: "all",
     cloud: { undelete: true, provisionMs: 100, modifyMs: 100 },
     transfers: { servers: ["one", "two"], faultRate: 0, jobFaultRate: 0, jobMs: 500 },
     actions: [{ at: 0, do: "create", name: "a", spec }, { at: 0, do: "create", name: "b", spec }, ...actions],
@@ -46,6 +47,20 @@ Deno.test("a plan whose move is paused for good ends with one database open", as
     { at: 36_000, do: "edit", name: "a", change: { paused: true } },
   );
   assert(steps.includes("Move Filling"), `${steps}`);
+});
+
+Deno.test("an import whose status is erased while it moves back ends with its database in service", async () => {
+  const name = "legacy";
+  const steps = await run(
+    { at: 0, do: "import", name, spec: { ...spec, providerId: "one/legacy" } },
+    { at: 30_000, do: "move", name },
+    { at: 150_000, do: "dropOldImport", name },
+    { at: 160_000, do: "move", name },
+    { at: 166_000, do: "crash", nth: 0 },
+    { at: 166_000, do: "stripStatus", name },
+    { at: 400_000, do: "move", name },
+  );
+  assert(steps.includes("import moved back"), `${steps}`);
 });
 
 /** The oracles alone judge these plans, in which `a` has replaced data on its first server and `b` on its only one. */

@@ -7,7 +7,9 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import { isImportId } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import { hasFormerId } from "../../providers/database.ts";
 import { type Database, isSameDatabase } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
 import { isRenamed, isRetained } from "./database.ts";
@@ -74,7 +76,7 @@ export function candidates(
         ? isOriginal(d) && named.updates?.retiredFrom === d.identifier
         : d.identifier === named.tags[TAG.original])
     );
-    return [moved ?? named];
+    return [moved ?? unretained.find((d) => isLiveImportOf(d, named)) ?? named];
   }
   const proven = unretained.filter((d) => isOriginal(d) === true);
   const live = proven.filter((d) => d.state !== "Deleting");
@@ -82,6 +84,13 @@ export function candidates(
   return unretained.filter((d) =>
     isOriginal(d) === undefined && Number(d.tags[TAG.incarnation] ?? 1) >= incarnationOf(object)
   );
+}
+
+/** Returns whether an import has moved away from the `named` ID, which is now an outdated database or a move's target. */
+function isLiveImportOf(database: Database, named: Database): boolean {
+  if (!isImportId(named.id) || database.copy !== undefined || !hasFormerId(database, named.id)) return false;
+  const arrival = database.transfers?.completedMoves?.at(-1)?.generation ?? 0;
+  return named.copy !== undefined || arrival >= (named.transfers?.generation ?? 0);
 }
 
 /** Returns the database that a resource with no recorded ID owns, or `undefined` unless there is exactly one candidate. */

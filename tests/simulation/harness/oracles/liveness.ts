@@ -11,6 +11,7 @@ import {
 } from "../../../../src/actor/connection_secret/secret.ts";
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import { backupIdOf } from "../../../../src/api/point_names.ts";
+import { isImportId } from "../../../../src/api/provider_id.ts";
 import { isOlderVersion } from "../../../../src/api/resource_version.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
 import { FILES } from "../../../../src/backups/layout.ts";
@@ -331,7 +332,8 @@ function liveProblem(
     if (isSecretTaken(world, object)) return expectReason(object, "SecretConflict");
     return `has no database: ${condition(object, "Synced")}`;
   }
-  if (spec.providerId !== undefined && spec.providerId !== status.providerId) {
+  const followsImport = isImportId(providerId) && isOneDatabase(spec.providerId, providerId);
+  if (spec.providerId !== undefined && spec.providerId !== providerId && !followsImport) {
     return adoptionProblem(world, safety, object, spec.providerId);
   }
   if (status.internal?.repointingTo !== undefined) {
