@@ -591,7 +591,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a move switches although someone has written": {
     file: "src/providers/postgres/move/source.ts",
-    edit: ["await requireNoWriters(session, found, own) !== move.writes", "false"],
+    edit: ["writes !== move.writes", "false"],
     test: [MOVE, "the old database reopens"],
   },
   "a move ignores a member of the owner role": {
@@ -1085,6 +1085,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/account/backups/expiry.ts",
     edit: ["expired(later, true)", "expired(later, false)"],
     test: [LOST_CLUSTER, "last backup"],
+  },
+  "an import that moves back takes its unopened target for its database": {
+    file: "src/resource/model/ownership.ts",
+    edit: ["isLiveImportOf(d, named)", "false"],
+    test: [PLANS, "while it moves back"],
   },
   "a returned database stays open": {
     file: "src/account/databases/left_behind.ts",

@@ -1,6 +1,7 @@
 /** Imports move once their old logins are kept out. Each step starts where the last one ended. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { RECORDS, STORE } from "../../../src/providers/postgres/statements.ts";
+import { LONG } from "../../support/long.ts";
 import { leftBehindIn } from "../../support/points.ts";
 import { leftovers, OPERATOR, sql } from "../postgres/support.ts";
 import { hold, outcome, PASSWORD } from "../postgres/tenants.ts";
@@ -94,6 +95,13 @@ Deno.test("an imported database", async (t) => {
 
   await step("fails at its old address, also for a superuser", async () => {
     for (const app of [shop, wiki]) await assertRejects(() => app.admin(WRITE), Error, "does not exist");
+    if (!LONG) return;
+    const [old] = await sql(from, "SELECT datname FROM pg_database WHERE datdba = 'shop'::regrole");
+    await sql(from, `ALTER DATABASE ${old!.datname} RENAME TO shop`);
+    await until(
+      "it is renamed again",
+      async () => (await leftovers(from)).includes(`database ${old!.datname}`),
+    );
   });
 
   await step(

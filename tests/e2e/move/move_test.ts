@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { processes } from "../../support/jobs.ts";
-import { leftovers, OPERATOR, sql } from "../postgres/support.ts";
+import { leftovers, sql } from "../postgres/support.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
 import { classManifest, request, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";

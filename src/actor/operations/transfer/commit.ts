@@ -88,7 +88,7 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   const endpoint = hasMoved ? database?.endpoint ?? await addressOfLostTarget(run, transfer) : undefined;
   const status: ExternalDatabaseStatus = {
     ...(database && await recordOrigin(run, transfer, database)),
-    ...(kind === "Move" && hasMoved && followImport(object, target)),
+    ...followImport(object, transfer),
     providerId: target,
     // Beside the new ID, the old endpoint would make the old server look like a replacement of the new one.
     ...(endpoint !== undefined && { endpoint }),
@@ -103,8 +103,8 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
 }
 
 /** Returns the notes that tie a moved import to its backups and its manifest, even if the new server is already lost. */
-function followImport(object: ExternalDatabase, id: string): ExternalDatabaseStatus {
-  if (!isImportId(id)) return {};
+function followImport(object: ExternalDatabase, { kind, target: id }: OpenTransfer): ExternalDatabaseStatus {
+  if (kind !== "Move" || !isImportId(id)) return {};
   const name = requestedId(object) === object.status?.providerId ? object.spec.providerId : undefined;
   return {
     internal: { firstProviderId: recordedFirstId(object), ...(name && { resolvedProviderId: { name, id } }) },

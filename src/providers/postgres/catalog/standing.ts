@@ -35,9 +35,7 @@ export function standingOf(row: CatalogRow, record: DatabaseRecord | undefined):
   if (row.owner === null) return "missing"; // Every database that exists has an owner.
 
   // An application that still has an import's old address may create the database again.
-  if (record?.transfers?.move?.switchedAt && !isCreated(row.key) && siblingsOf(row, "moved").length > 0) {
-    return "nameTaken";
-  }
+  if (isRenamedImport(row, record)) return "nameTaken";
 
   const owner = expectedOwner(row);
   if (row.owner !== owner) {
@@ -58,6 +56,11 @@ export function standingOf(row: CatalogRow, record: DatabaseRecord | undefined):
   // A locked one keeps its record, which is safe because an import is never dropped. Only an import gets a login.
   if (record === undefined) return row.has_login === true ? "recordLost" : "unmanaged";
   return isRecreated(row, record) && record.lock === undefined ? "recreated" : "ours";
+}
+
+function isRenamedImport(row: CatalogRow, record: DatabaseRecord | undefined): boolean {
+  const hasSwitched = record?.transfers?.move?.switchedAt !== undefined;
+  return hasSwitched && !isCreated(row.key) && siblingsOf(row, "moved").length > 0;
 }
 
 /** Returns the role that should own the database. */
