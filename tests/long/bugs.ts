@@ -1093,7 +1093,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a returned database stays open": {
     file: "src/account/databases/left_behind.ts",
-    edit: ["isSuccessor && each.generation > generation", "false"],
+    edit: ["scope.includes(next) && each.generation > generation", "false"],
     test: [LOST_SERVER, "only with its successor"],
   },
   "a recovery ignores a server that was never read": {
@@ -1118,7 +1118,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a refill does not record the old database as replaced data": {
     file: "src/providers/postgres/recovery/refill.ts",
-    edit: ["?? [], kept]", "?? []]"],
+    edit: ["? [kept] :", "? [] :"],
     test: [SAME_SERVER, "a backup"],
   },
   "a refill loses the privileges of users that were added after the move": {
