@@ -13,7 +13,13 @@ import { isServerNewer } from "../model/drift.ts";
 import { repointTarget } from "../model/ownership.ts";
 import { isAdopted } from "../model/policies.ts";
 import { isObserveOnly } from "../model/spec.ts";
-import { bindingOf, passwordSourceOf, secretField, secretName } from "../model/users.ts";
+import {
+  bindingOf,
+  passwordSourceOf,
+  secretField,
+  secretName,
+  sharedPasswordWarning,
+} from "../model/users.ts";
 import { isOtherAccount } from "../queries/account.ts";
 import {
   awaitsSource,
@@ -26,7 +32,7 @@ import { pollMs, unreadAt } from "../queries/deadlines.ts";
 import { mayBeShown, observationOf, presentDatabase, quotedId } from "../queries/observation.ts";
 import { sourceRead } from "../queries/password_source.ts";
 import { DUE_AT } from "../queries/secret_operations.ts";
-import { endpointOf, endpointProblem, serverProblem } from "../queries/servers.ts";
+import { endpointOf, endpointProblem, readOnlyServer, serverProblem } from "../queries/servers.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { SECRET_OPERATIONS } from "../vocabulary.ts";
 import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
@@ -65,7 +71,7 @@ export function readiness(ctx: Context, otherwise: ConditionValue, periodMs = po
   const isFirstRollout = !ctx.object.status?.internal?.wasReady;
   return secretCondition(ctx, otherwise) ??
     (isFirstRollout ? userSecretCondition(ctx, otherwise) : undefined) ??
-    endpointProblem(ctx) ?? ready;
+    endpointProblem(ctx) ?? readOnlyServer(ctx) ?? ready;
 }
 
 /** Returns why one of `spec.users` cannot log in with its Secret, if one cannot. */
@@ -319,5 +325,7 @@ function notesOf(ctx: Context): string[] {
     notes.push("Only the operator enforces deletion protection, because the provider does not support it.");
   }
   if (pollMs(ctx) > view.pollMs) notes.push(LONG_POLL_INTERVAL);
+  const shared = ctx.secrets.map(({ user }) => sharedPasswordWarning(object, user)).find(Boolean);
+  if (shared !== undefined) notes.push(shared);
   return notes;
 }
