@@ -591,7 +591,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a move switches although someone has written": {
     file: "src/providers/postgres/move/source.ts",
-    edit: ["await requireNoWriters(session, found, own) !== move.writes", "false"],
+    edit: ["writes !== move.writes", "false"],
     test: [MOVE, "the old database reopens"],
   },
   "a move ignores a member of the owner role": {
@@ -1086,9 +1086,14 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["expired(later, true)", "expired(later, false)"],
     test: [LOST_CLUSTER, "last backup"],
   },
+  "an import that moves back takes its unopened target for its database": {
+    file: "src/resource/model/ownership.ts",
+    edit: ["isLiveImportOf(d, named)", "false"],
+    test: [PLANS, "while it moves back"],
+  },
   "a returned database stays open": {
     file: "src/account/databases/left_behind.ts",
-    edit: ["isSuccessor && each.generation > generation", "false"],
+    edit: ["scope.includes(next) && each.generation > generation", "false"],
     test: [LOST_SERVER, "only with its successor"],
   },
   "a recovery ignores a server that was never read": {
@@ -1113,7 +1118,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a refill does not record the old database as replaced data": {
     file: "src/providers/postgres/recovery/refill.ts",
-    edit: ["?? [], kept]", "?? []]"],
+    edit: ["? [kept] :", "? [] :"],
     test: [SAME_SERVER, "a backup"],
   },
   "a refill loses the privileges of users that were added after the move": {
