@@ -16,7 +16,7 @@ import { DROPPED } from "./catalog/state.ts";
 import { checkName, create } from "./lifecycle/create.ts";
 import { asProviderError, loginRefusal } from "./errors.ts";
 import { disable, postpone, setPassword, tag, unlock, update } from "./lifecycle/changes.ts";
-import { inspectImport } from "./import/inspection.ts";
+import { inspectImport } from "./users/import/inspection.ts";
 import { finishCreate, grant, restrictAccess } from "./lifecycle/repairs.ts";
 import { tagFragment } from "./record.ts";
 import { lock, purge, remove } from "./lifecycle/remove.ts";

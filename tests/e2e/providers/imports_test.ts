@@ -1,5 +1,5 @@
 /** Imports databases that are in the wrong class, open to all tenants or unusable. @module */
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { hold, outcome } from "../postgres/tenants.ts";
 import { fixIn } from "../support/managed.ts";

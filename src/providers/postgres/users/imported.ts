@@ -8,7 +8,7 @@ import { MAX_CONDITION_MESSAGE } from "../../../api/constants.ts";
 import { ProviderError } from "../../provider.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { isCreated } from "../catalog/rows.ts";
-import { ownerAdvice, readOwner } from "../import/owner_role.ts";
+import { ownerAdvice, readOwner } from "./import/owner_role.ts";
 import type { Session } from "../session.ts";
 
 /** Throws unless a login that acts as the database's owner would have no privileges outside the database. */

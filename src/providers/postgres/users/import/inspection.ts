@@ -4,12 +4,12 @@
  *
  * @module
  */
-import type { LoginCredentials } from "../../provider.ts";
-import type { Call } from "../../sql/call.ts";
-import type { DatabaseId } from "../../sql/names.ts";
-import { asTenantError } from "../errors.ts";
-import type { Server } from "../server/server.ts";
-import type { Session } from "../session.ts";
+import type { LoginCredentials } from "../../../provider.ts";
+import type { Call } from "../../../sql/call.ts";
+import type { DatabaseId } from "../../../sql/names.ts";
+import { asTenantError } from "../../errors.ts";
+import type { Server } from "../../server/server.ts";
+import type { Session } from "../../session.ts";
 import { closing } from "./guests.ts";
 import { handover, keptObjects } from "./handover.ts";
 import { describeRemedies } from "./remedy.ts";

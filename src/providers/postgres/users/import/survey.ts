@@ -4,8 +4,8 @@
  *
  * @module
  */
-import type { Session } from "../session.ts";
-import { IS_TENANT } from "../usernames.ts";
+import type { Session } from "../../session.ts";
+import { IS_TENANT } from "../../usernames.ts";
 import { MAX_NAMES } from "./remedy.ts";
 
 /** A role that owns the database or objects in it, or that may create some. */

@@ -5,8 +5,8 @@
  *
  * @module
  */
-import { literal } from "../statements.ts";
-import { RIGHTS } from "../users/privileges.ts";
+import { literal } from "../../statements.ts";
+import { RIGHTS } from "../privileges.ts";
 import { named, type Remedy } from "./remedy.ts";
 import { type Holder, OBJECTS, type Survey } from "./survey.ts";
 

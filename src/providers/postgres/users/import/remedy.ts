@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { askToRun } from "../../sql/servers.ts";
-import { literal } from "../statements.ts";
+import { askToRun } from "../../../sql/servers.ts";
+import { literal } from "../../statements.ts";
 
 /** Entries that are not strings are left out. */
 type Parts = readonly (string | false | undefined)[];

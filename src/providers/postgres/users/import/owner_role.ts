@@ -4,11 +4,11 @@
  *
  * @module
  */
-import type { CatalogEntry } from "../catalog/entry.ts";
-import { versionOf } from "../catalog/versions.ts";
-import { sqlState } from "../errors.ts";
-import type { Session } from "../session.ts";
-import { identifier, literal, RECORDS, SIBLINGS } from "../statements.ts";
+import type { CatalogEntry } from "../../catalog/entry.ts";
+import { versionOf } from "../../catalog/versions.ts";
+import { sqlState } from "../../errors.ts";
+import type { Session } from "../../session.ts";
+import { identifier, literal, RECORDS, SIBLINGS } from "../../statements.ts";
 import { closing } from "./guests.ts";
 import { handover, keptObjects, membership } from "./handover.ts";
 import { describeRemedies, type Remedy } from "./remedy.ts";

@@ -3,8 +3,8 @@
  *
  * @module
  */
-import type { Session } from "../session.ts";
-import { IS_CREATED, IS_TENANT } from "../usernames.ts";
+import type { Session } from "../../session.ts";
+import { IS_CREATED, IS_TENANT } from "../../usernames.ts";
 import { HAS_OTHER_DATABASE, OBJECTS, type Survey } from "./survey.ts";
 import { named, type Remedy } from "./remedy.ts";
 
