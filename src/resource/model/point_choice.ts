@@ -185,7 +185,9 @@ function takersOf({ unlisted = [] }: History, latest: Timeline, end: Point): Evi
   return lastOfEachCluster(unlisted.filter(({ kind, timeline, time }) => {
     if (kind === "marker" || timeline === undefined || timeline.start < latest.start) return false;
     if (timeline.start === latest.start) return time > end.time;
-    return timeline.origin !== undefined && timeline.origin.time > end.time;
+    // An older timeline's data is not later than the end, whatever its time.
+    const { origin } = timeline;
+    return origin !== undefined && origin.timeline >= latest.start && origin.time > end.time;
   }));
 }
 

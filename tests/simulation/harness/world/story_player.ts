@@ -168,7 +168,10 @@ export class StoryPlayer {
     const lost = [...this.#lost].find((each) =>
       each !== region && !previousClusters.includes(each.id) && output.includes(`"${each.id}"`)
     );
-    if (lost !== undefined) return region.configure({ previousClusters: [...previousClusters, lost.id] });
+    const hasGivenAway = region.get("orders") === undefined && output.includes("has taken over");
+    if (lost !== undefined && !hasGivenAway) {
+      return region.configure({ previousClusters: [...previousClusters, lost.id] });
+    }
     const [missing] = /(?<=lists the previous cluster )\w+/.exec(output) ?? [];
     if (missing !== undefined && this.regions.copyFolder(missing, bucket!)) return;
     const flag = output.match(/--ignore-cluster=\w+/g)?.find((each) => !flags.has(each));

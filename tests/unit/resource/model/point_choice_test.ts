@@ -72,6 +72,11 @@ const TABLE: [situation: string, history: Partial<History>, outcome: string][] =
 
   ["the database has migrated", { unlisted: unlisted("x30", FIRST) }, "taken over by x"],
   ["an unlisted timeline began with later data", { unlisted: unlisted("x30", TAKEN) }, "taken over by x"],
+  ["a returned cluster has recovered its stale copy", {
+    own: RECOVERED,
+    points: [b30],
+    unlisted: unlisted("x60", { start: 50, origin: { timeline: 0, time: 40 } }),
+  }, "x used, else b30"],
   ["the database has migrated here", { own: FIRST, unlisted: unlisted("x5", FIRST) }, "a10"],
   [
     "two unlisted clusters block",
