@@ -133,7 +133,21 @@ spec:
                           description: Name of the Secret.
                       required:
                         - name
-                      description: Secret with the key ageIdentity, and either AWS_ROLE_ARN or both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. It can also have AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.
+                      description: Secret with the key ageIdentity, and either AWS_ROLE_ARN or both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. It can also have AWS_SESSION_TOKEN, AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.
+                    serverSideEncryption:
+                      description: "The encryption that each upload asks S3 for, if the bucket's policy demands that. Default: aws:kms with kmsKeyId, and otherwise the bucket's own."
+                      type: string
+                      enum:
+                        - AES256
+                        - aws:kms
+                    kmsKeyId:
+                      description: The KMS key for aws:kms, as the bucket's policy names it.
+                      type: string
+                      maxLength: 2048
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[!-~]+$"))
+                          message: must be the ID or the ARN of a KMS key, without spaces
+                          optionalOldSelf: true
                     interval:
                       description: "Time between two scheduled backups of a database. Default: 24h."
                       type: string
@@ -158,6 +172,14 @@ spec:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 1)
                           message: must be a duration of at least 1s, such as 30d, 12h or 1h30m
                           optionalOldSelf: true
+                    monthlyAfter:
+                      description: Age after which only one scheduled backup of each UTC month stays, until keep. It must be at least the interval and 1d, and less than keep. While it is set, keep cannot be shortened. By default, every backup stays until keep.
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                          message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
+                          optionalOldSelf: true
                     verifyInterval:
                       description: "Time between two trials, each of which loads a database's newest backup into a staging database. 0s turns trials off. Default: 7d."
                       type: string
@@ -175,8 +197,17 @@ spec:
                     - url
                     - secretRef
                   x-kubernetes-validations:
-                    - rule: "oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!(has(self.keep) ? self.keep : '14d').matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || !(has(self.interval) ? self.interval : '24h').matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || 24 * duration((has(self.keep) ? self.keep : '14d').replace('d', 'h')).getSeconds() - 23 * duration((has(self.keep) ? self.keep : '14d').replace('d', 'ns')).getSeconds() >= 24 * duration((has(self.interval) ? self.interval : '24h').replace('d', 'h')).getSeconds() - 23 * duration((has(self.interval) ? self.interval : '24h').replace('d', 'ns')).getSeconds())"
+                    - rule: "oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || ((!(has(self.keep) ? self.keep : '14d').matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || !(has(self.interval) ? self.interval : '24h').matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || 24 * duration((has(self.keep) ? self.keep : '14d').replace('d', 'h')).getSeconds() - 23 * duration((has(self.keep) ? self.keep : '14d').replace('d', 'ns')).getSeconds() >= 24 * duration((has(self.interval) ? self.interval : '24h').replace('d', 'h')).getSeconds() - 23 * duration((has(self.interval) ? self.interval : '24h').replace('d', 'ns')).getSeconds()))"
                       message: keep (default 14d) must not be shorter than interval (default 24h). The unit m means minutes, so write 30d for a month
+                      optionalOldSelf: true
+                    - rule: "oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!has(self.monthlyAfter) || (!self.monthlyAfter.matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || !'1d'.matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || 24 * duration(self.monthlyAfter.replace('d', 'h')).getSeconds() - 23 * duration(self.monthlyAfter.replace('d', 'ns')).getSeconds() >= 24 * duration('1d'.replace('d', 'h')).getSeconds() - 23 * duration('1d'.replace('d', 'ns')).getSeconds()) && (!self.monthlyAfter.matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || !(has(self.interval) ? self.interval : '24h').matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || 24 * duration(self.monthlyAfter.replace('d', 'h')).getSeconds() - 23 * duration(self.monthlyAfter.replace('d', 'ns')).getSeconds() >= 24 * duration((has(self.interval) ? self.interval : '24h').replace('d', 'h')).getSeconds() - 23 * duration((has(self.interval) ? self.interval : '24h').replace('d', 'ns')).getSeconds()) && (!self.monthlyAfter.matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || !(has(self.keep) ? self.keep : '14d').matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || 24 * duration(self.monthlyAfter.replace('d', 'h')).getSeconds() - 23 * duration(self.monthlyAfter.replace('d', 'ns')).getSeconds() < 24 * duration((has(self.keep) ? self.keep : '14d').replace('d', 'h')).getSeconds() - 23 * duration((has(self.keep) ? self.keep : '14d').replace('d', 'ns')).getSeconds()))"
+                      message: "monthlyAfter must be at least 1d and interval, and less than keep (default 14d), as in {keep: 365d, monthlyAfter: 14d}"
+                      optionalOldSelf: true
+                    - rule: "oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!oldSelf.hasValue() || !has(oldSelf.value().monthlyAfter) || (!(has(self.keep) ? self.keep : '14d').matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || !(has(oldSelf.value().keep) ? oldSelf.value().keep : '14d').matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || 24 * duration((has(self.keep) ? self.keep : '14d').replace('d', 'h')).getSeconds() - 23 * duration((has(self.keep) ? self.keep : '14d').replace('d', 'ns')).getSeconds() >= 24 * duration((has(oldSelf.value().keep) ? oldSelf.value().keep : '14d').replace('d', 'h')).getSeconds() - 23 * duration((has(oldSelf.value().keep) ? oldSelf.value().keep : '14d').replace('d', 'ns')).getSeconds()))"
+                      message: a shorter keep would erase monthly backups. To do that on purpose, first remove only monthlyAfter and apply the class, and then shorten keep
+                      optionalOldSelf: true
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!has(self.kmsKeyId) || !has(self.serverSideEncryption) || self.serverSideEncryption != 'AES256')
+                      message: AES256 takes no key. Remove kmsKeyId, or set serverSideEncryption to aws:kms
                       optionalOldSelf: true
                 allowed:
                   description: Limits on the resources that use this class. A resource that exceeds them reports the reason NotAllowed, and its database is not created or changed.

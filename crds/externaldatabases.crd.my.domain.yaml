@@ -897,7 +897,7 @@ spec:
                         description: The moment that the data is from.
                         maxLength: 64
                       expiresAt:
-                        description: When it expires. Data on a server is dropped only while the resource's database is in service. Unset while it is kept however old it is.
+                        description: The earliest time at which it can expire under the present settings. Data on a server is dropped only while the resource's database is in service. Unset while it is kept however old it is.
                         type: string
                         format: date-time
                         maxLength: 64
@@ -911,6 +911,9 @@ spec:
                         minimum: 0
                       requested:
                         description: True for a backup that a user asked for.
+                        type: boolean
+                      monthly:
+                        description: True for the backup of its month that outlasts the class's monthlyAfter, once no other can replace it.
                         type: boolean
                       empty:
                         description: True for a backup of an empty database. It gets no trial.

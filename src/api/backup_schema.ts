@@ -5,7 +5,7 @@
  */
 import * as z from "zod";
 import { BACKUP_DEFAULTS, type BackupSettings, TRIAL_KINDS } from "./backups.ts";
-import { parseDuration } from "./duration.ts";
+import { durationMs, parseDuration } from "./duration.ts";
 import { durationSchema, intervalSchema } from "./duration_schema.ts";
 import { NAMESPACE, OBJECT_NAME } from "./formats.ts";
 import { GIB } from "./quantity.ts";
@@ -17,6 +17,8 @@ const BUCKET_URL = matching(
 );
 
 const TIME_OF_DAY = matching(/^([01][0-9]|2[0-3]):[0-5][0-9]$/, 'must be a time in UTC, such as "02:00"');
+
+const KMS_KEY = matching(/^[!-~]+$/, "must be the ID or the ARN of a KMS key, without spaces");
 
 const time = z.string().meta({ format: "date-time" });
 
@@ -34,7 +36,13 @@ export const classBackupsSchema = z.object({
     "Where the backups are stored, as s3://bucket/prefix. With the flag --local-jobs, a file:// URL also works.",
   ),
   secretRef: classSecretRefSchema.describe(
-    "Secret with the key ageIdentity, and either AWS_ROLE_ARN or both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. It can also have AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.",
+    "Secret with the key ageIdentity, and either AWS_ROLE_ARN or both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. It can also have AWS_SESSION_TOKEN, AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.",
+  ),
+  serverSideEncryption: z.enum(["AES256", "aws:kms"]).optional().describe(
+    "The encryption that each upload asks S3 for, if the bucket's policy demands that. Default: aws:kms with kmsKeyId, and otherwise the bucket's own.",
+  ),
+  kmsKeyId: text(2048, KMS_KEY).optional().describe(
+    "The KMS key for aws:kms, as the bucket's policy names it.",
   ),
   interval: intervalSchema.optional().describe(
     `Time between two scheduled backups of a database. Default: ${BACKUP_DEFAULTS.interval}.`,
@@ -44,6 +52,9 @@ export const classBackupsSchema = z.object({
   ),
   keep: intervalSchema.optional().describe(
     `How long a backup is kept. It must be at least the interval. A database's newest backup and its newest verified one stay while it exists. Default: ${BACKUP_DEFAULTS.keep}.`,
+  ),
+  monthlyAfter: durationSchema.optional().describe(
+    "Age after which only one scheduled backup of each UTC month stays, until keep. It must be at least the interval and 1d, and less than keep. While it is set, keep cannot be shortened. By default, every backup stays until keep.",
   ),
   verifyInterval: durationSchema.optional().describe(
     `Time between two trials, each of which loads a database's newest backup into a staging database. 0s turns trials off. Default: ${BACKUP_DEFAULTS.verifyInterval}.`,
@@ -55,11 +66,15 @@ export const classBackupsSchema = z.object({
 
 /** Applies the defaults to a class's `spec.backups`. */
 export function backupSettingsOf(spec: z.infer<typeof classBackupsSchema>): BackupSettings {
+  const { kmsKeyId } = spec;
+  const algorithm = kmsKeyId === undefined ? spec.serverSideEncryption : "aws:kms";
   return {
     url: spec.url.replace(/\/+$/, ""),
+    encryption: algorithm && { algorithm, kmsKeyId },
     intervalMs: parseDuration(spec.interval ?? BACKUP_DEFAULTS.interval),
     startMs: spec.startTime === undefined ? undefined : Date.parse(`1970-01-01T${spec.startTime}Z`),
     keepMs: parseDuration(spec.keep ?? BACKUP_DEFAULTS.keep),
+    monthlyAfterMs: durationMs(spec.monthlyAfter),
     verifyIntervalMs: parseDuration(spec.verifyInterval ?? BACKUP_DEFAULTS.verifyInterval),
     verifyMaxBytes: (spec.verifyMaxSizeGb ?? BACKUP_DEFAULTS.verifyMaxSizeGb) * GIB,
   };

@@ -37,13 +37,21 @@ export const MAX_LISTED_BACKUPS = 64;
 /** How many paths in the bucket a class's condition names. */
 export const PATHS_SHOWN = 5;
 
+/** How S3 is asked to encrypt each object, on top of the operator's own encryption. */
+export interface ServerSideEncryption {
+  readonly algorithm: "AES256" | "aws:kms";
+  readonly kmsKeyId?: string | undefined;
+}
+
 /** A class's `spec.backups` with its defaults. */
 export interface BackupSettings {
   readonly url: string;
+  readonly encryption: ServerSideEncryption | undefined;
   readonly intervalMs: number;
   /** `startTime`, in milliseconds after midnight UTC. */
   readonly startMs: number | undefined;
   readonly keepMs: number;
+  readonly monthlyAfterMs: number | undefined;
   /** With 0, there are no trials. */
   readonly verifyIntervalMs: number;
   /** With 0, no trial loads rows. */

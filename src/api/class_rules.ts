@@ -67,20 +67,71 @@ export const RECOVERY_WINDOW_RANGE: Rule<Range<string>> = {
   message: "min must not be longer than max",
 };
 
-/** The rule of `backups`. It accepts a malformed duration, which has its own rule. */
-export const KEEP_COVERS_INTERVAL: Rule<{ keep?: string | undefined; interval?: string | undefined }> = {
-  cel(backups) {
-    const valueOf = (field: "keep" | "interval") =>
-      `(has(${backups}.${field}) ? ${backups}.${field} : '${BACKUP_DEFAULTS[field]}')`;
-    const [keep, interval] = [valueOf("keep"), valueOf("interval")];
-    const isMalformed = `!${celIsDuration(keep)} || !${celIsDuration(interval)}`;
-    return `${isMalformed} || ${celSeconds(keep)} >= ${celSeconds(interval)}`;
-  },
+type Backups = Partial<
+  Record<"keep" | "interval" | "monthlyAfter" | "serverSideEncryption" | "kmsKeyId", string | undefined>
+>;
+
+function celOrDefault(backups: string, field: "keep" | "interval"): string {
+  return `(has(${backups}.${field}) ? ${backups}.${field} : '${BACKUP_DEFAULTS[field]}')`;
+}
+
+/** Compares two durations. It accepts a malformed one, which has its own rule. */
+function celCompare(a: string, operator: ">=" | "<", b: string): string {
+  return `(!${celIsDuration(a)} || !${celIsDuration(b)} || ${celSeconds(a)} ${operator} ${celSeconds(b)})`;
+}
+
+const KEEP_COVERS_INTERVAL: Rule<Backups> = {
+  cel: (backups) => celCompare(celOrDefault(backups, "keep"), ">=", celOrDefault(backups, "interval")),
   holds: ({ keep = BACKUP_DEFAULTS.keep, interval = BACKUP_DEFAULTS.interval }) =>
     (durationMs(keep) ?? Infinity) >= (durationMs(interval) ?? 0),
   message: `keep (default ${BACKUP_DEFAULTS.keep}) must not be shorter than interval ` +
     `(default ${BACKUP_DEFAULTS.interval}). The unit m means minutes, so write 30d for a month`,
 };
+
+const MONTHLY_AFTER_RANGE: Rule<Backups> = {
+  cel(backups) {
+    const after = `${backups}.monthlyAfter`;
+    const limits = [
+      celCompare(after, ">=", "'1d'"),
+      celCompare(after, ">=", celOrDefault(backups, "interval")),
+      celCompare(after, "<", celOrDefault(backups, "keep")),
+    ];
+    return `!has(${after}) || ${limits.join(" && ")}`;
+  },
+  holds({ monthlyAfter, keep = BACKUP_DEFAULTS.keep, interval = BACKUP_DEFAULTS.interval }) {
+    const ms = durationMs(monthlyAfter);
+    if (ms === undefined) return true;
+    return ["1d", interval].every((min) => ms >= (durationMs(min) ?? 0)) &&
+      ms < (durationMs(keep) ?? Infinity);
+  },
+  message:
+    `monthlyAfter must be at least 1d and interval, and less than keep (default ${BACKUP_DEFAULTS.keep}), ` +
+    "as in {keep: 365d, monthlyAfter: 14d}",
+};
+
+/** It goes by the stored `monthlyAfter`, because a revert in Git removes that field and shortens `keep` at once. */
+const MONTHLY_BACKUPS_STAY: Rule<Backups> = {
+  cel: (backups) =>
+    "!oldSelf.hasValue() || !has(oldSelf.value().monthlyAfter) || " +
+    celCompare(celOrDefault(backups, "keep"), ">=", celOrDefault("oldSelf.value()", "keep")),
+  message: "a shorter keep would erase monthly backups. To do that on purpose, " +
+    "first remove only monthlyAfter and apply the class, and then shorten keep",
+};
+
+const KEY_NEEDS_KMS: Rule<Backups> = {
+  cel: (backups) =>
+    `!has(${backups}.kmsKeyId) || !has(${backups}.serverSideEncryption) || ${backups}.serverSideEncryption != 'AES256'`,
+  holds: ({ kmsKeyId, serverSideEncryption }) => kmsKeyId === undefined || serverSideEncryption !== "AES256",
+  message: "AES256 takes no key. Remove kmsKeyId, or set serverSideEncryption to aws:kms",
+};
+
+/** The rules of `backups`. */
+export const BACKUP_RULES: readonly Rule<Backups>[] = [
+  KEEP_COVERS_INTERVAL,
+  MONTHLY_AFTER_RANGE,
+  MONTHLY_BACKUPS_STAY,
+  KEY_NEEDS_KMS,
+];
 
 /** The rules of a label selector. */
 export const SELECTOR_RULES: readonly Rule<unknown>[] = [{

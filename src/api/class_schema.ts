@@ -6,8 +6,8 @@
 import * as z from "zod";
 import { classBackupsSchema, classBackupsStatusSchema, classSecretRefSchema } from "./backup_schema.ts";
 import {
+  BACKUP_RULES,
   COPY_GRANT_RULES,
-  KEEP_COVERS_INTERVAL,
   providerRules,
   type ProviderSummary,
   RECOVERY_WINDOW_RANGE,
@@ -66,7 +66,7 @@ const classSpecSchema = z.object({
       "Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.",
     ),
   credentialsSecretRef: classSecretRefSchema.optional(),
-  backups: withRules(classBackupsSchema, KEEP_COVERS_INTERVAL).optional().describe(
+  backups: withRules(classBackupsSchema, ...BACKUP_RULES).optional().describe(
     "Backs up every database of this class to a bucket, for postgres only. The BackupsReady condition reports problems with the bucket.",
   ),
   allowed: z.object({

@@ -22,13 +22,16 @@ const pointSchema = z.object({
   ),
   dataTime: time.describe("The moment that the data is from."),
   expiresAt: time.optional().describe(
-    "When it expires. Data on a server is dropped only while the resource's database is in service. Unset while it is kept however old it is.",
+    "The earliest time at which it can expire under the present settings. Data on a server is dropped only while the resource's database is in service. Unset while it is kept however old it is.",
   ),
   providerId: z.string().max(253).optional().describe(
     "ID of the database that was backed up, or of the one on an earlier server. Unset for replaced data on the current server.",
   ),
   bytes: z.int().min(0).optional().describe("Size of a backup's compressed dump."),
   requested: z.boolean().optional().describe("True for a backup that a user asked for."),
+  monthly: z.boolean().optional().describe(
+    "True for the backup of its month that outlasts the class's monthlyAfter, once no other can replace it.",
+  ),
   empty: z.boolean().optional().describe("True for a backup of an empty database. It gets no trial."),
   trial: trialKindSchema.optional(),
   verifiedAt: time.optional().describe("When a trial last loaded the backup."),

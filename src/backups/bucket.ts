@@ -7,6 +7,7 @@
  *
  * @module
  */
+import type { ServerSideEncryption } from "../api/backups.ts";
 import type { DumpDigests } from "./manifest.ts";
 
 /**
@@ -86,4 +87,8 @@ export type Environment = (name: string) => string | undefined;
  * Opens the bucket at a class's `spec.backups.url`, without a request. `secret` is the decoded data of its Secret.
  * Rejects with an error that names what is invalid, and the fix.
  */
-export type OpenBucket = (url: string, secret: Readonly<Record<string, string>>) => Promise<Bucket>;
+export type OpenBucket = (
+  url: string,
+  secret: Readonly<Record<string, string>>,
+  encryption?: ServerSideEncryption,
+) => Promise<Bucket>;

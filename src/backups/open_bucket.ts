@@ -35,22 +35,22 @@ export function bucketOpener(
   clock: Clock,
   env: Environment = () => undefined,
 ): OpenBucket {
-  const open: OpenBucket = async (url, secret) => {
+  const open: OpenBucket = async (url, secret, encryption) => {
     const { openEncryptedBucket } = await import("./encryption/bucket.ts");
-    const bucket = await openEncryptedBucket(url, secret, clock, env);
+    const bucket = await openEncryptedBucket(url, secret, encryption, clock, env);
     const proxy = Object.fromEntries(PROXY_VARIABLES.filter(env).map((name) => [name, env(name)!]));
     return { ...bucket, streamerEnv: async (task) => ({ ...proxy, ...await bucket.streamerEnv(task) }) };
   };
   if (localJobs) return open;
   if (jobNamespace === undefined) return noBuckets;
-  return (url, secret) => {
+  return (url, secret, encryption) => {
     if (!url.startsWith("s3:")) {
       return refuse("A file:// URL works only with --local-jobs. Set spec.backups.url to an s3:// URL.");
     }
     if (jobPod?.streamerImage === undefined) {
       return refuse("The Jobs of backups need the operator's image. Set streamerImage in --job-pod.");
     }
-    return open(url, secret);
+    return open(url, secret, encryption);
   };
 }
 

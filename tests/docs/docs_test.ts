@@ -148,3 +148,8 @@ Deno.test("recommended changes name a field manager, because Flux removes the fi
 Deno.test("nothing calls PostgreSQL and MySQL by the name of Microsoft's product", async () => {
   await assertAllValid(/\b(SQL[\s*/]+servers?)\b/g, () => false, [...DOCUMENTS, ...SOURCES]);
 });
+
+Deno.test("the limits name the object stores of the other large clouds", async () => {
+  const limits = await read("docs/limits.md");
+  assertEquals(["Azure Blob Storage", "Google Cloud Storage"].filter((name) => !limits.includes(name)), []);
+});

@@ -943,7 +943,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a backup expires before its time (backup-early)": {
     file: "src/resource/model/backups.ts",
-    edit: ["+ keepMs", "+ keepMs / 2"],
+    edit: ["+ lifeMs", "+ lifeMs / 2"],
     test: [BACKUP_PLANS, "expires backups"],
   },
   "a backup expires during its restore (backup-in-use)": {

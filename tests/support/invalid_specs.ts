@@ -187,6 +187,13 @@ export const INVALID_CLASSES: readonly Case[] = [
     ...[{ secretRef: undefined }, { secretRef: { name: "Not_a_name" } }],
     ...[{ interval: "0s" }, { keep: "0s" }, { verifyInterval: "weekly" }, { verifyMaxSizeGb: -1 }],
     ...[{ keep: "1m" }, { interval: "15d" }, { interval: "2d", keep: "47h" }, { startTime: "24:00" }],
+    ...["12m", "23h", "365d", "monthly"].map((monthlyAfter) => ({
+      interval: "1m",
+      keep: "365d",
+      monthlyAfter,
+    })),
+    ...[{ monthlyAfter: "14d" }, { interval: "7d", monthlyAfter: "6d" }],
+    ...[{ serverSideEncryption: "kms" }, { serverSideEncryption: "AES256", kmsKeyId: "a" }, { kmsKeyId: "" }],
   ], withBackups),
   ["tags", { provider: "postgres", tags: { a: "b" } }],
   ["allowed.parameters", { allowed: { parameters: [{ name: "region" }] } }],
@@ -207,6 +214,8 @@ export const INVALID_CLASSES: readonly Case[] = [
 /** Valid classes of the provider `aws-rds`, unless they name another, that are close to a limit. */
 export const VALID_CLASSES: readonly Fields[] = [
   withBackups({ url: "s3://my.bucket/a/b=c/", verifyInterval: "0s", verifyMaxSizeGb: 0 }),
+  withBackups({ keep: "25h", monthlyAfter: "1d", serverSideEncryption: "AES256" }),
+  withBackups({ kmsKeyId: "arn:aws:kms:eu-west-1:123456789012:key/1" }),
   withBackups({ interval: "2d", keep: "48h", startTime: "02:00" }),
   {
     allowed: {

@@ -52,7 +52,7 @@ interface Owner {
   announcing<T>(work: () => Promise<T>): Promise<T>;
 }
 
-/** The state of one bucket. It is replaced when the URL, the Secret or `previousClusters` changes. */
+/** The state of one bucket. It is replaced when the URL, the encryption, the Secret or `previousClusters` changes. */
 export class BucketConnection {
   /** Set once the bucket is open. */
   opened: { readonly catalog: Catalog; readonly reader: ResourceReader } | undefined;
@@ -60,6 +60,8 @@ export class BucketConnection {
   problem: string | undefined;
   /** Whether the last round could not even read the bucket. */
   isDown = false;
+  /** Whether a write has worked since the last failure. */
+  isTested = false;
   /** Why the folders of other clusters cannot be listed. */
   othersProblem: string | undefined;
   /** Whether the last round listed those folders to their end. */
@@ -80,7 +82,6 @@ export class BucketConnection {
   /** When the whole bucket last became due for a list, in monotonic milliseconds and as a tick. */
   #due = { at: LONG_AGO, since: ANY_LIST };
   #isListing = false;
-  #isTested = false;
   #mayDelete = false;
   /** Whether the last round ended with a `problem`. */
   #isBackingOff = false;
@@ -168,7 +169,7 @@ export class BucketConnection {
     if (catalog !== undefined) this.missingClusters = missingClusters(this.options, catalog);
     this.checkedAt = at;
     onChecked();
-    if (catalog !== undefined && this.#isTested) {
+    if (catalog !== undefined && this.isTested) {
       await this.owner.announcing(() => this.#sweep(catalog, isInformed));
     }
     return isInformed && this.problem === undefined && this.othersProblem === undefined;
@@ -177,7 +178,7 @@ export class BucketConnection {
   /** Reports that the bucket does not work, until a round has tested it. */
   fail(error: unknown): void {
     const problem = sentence(messageOf(error));
-    this.#isTested = false;
+    this.isTested = false;
     if (this.problem === problem || this.signal.aborted) return;
     this.problem = problem;
     this.#warn("Cannot use the bucket for backups", error);
@@ -227,13 +228,13 @@ export class BucketConnection {
     const { bucket, cluster } = catalog;
     const probe = `${cluster}/${PROBE}`;
     // A warning must end soon after its fix, even if no Job is due.
-    if (!this.#isTested || bucket.warning() !== undefined) {
+    if (!this.isTested || bucket.warning() !== undefined) {
       await bucket.streamerEnv({ direction: "upload", folder: probe, sourceBytes: 0 });
     }
-    if (this.#isTested) return;
+    if (this.isTested) return;
     await bucket.write(probe, {}, this.signal);
     await this.#readProbe(catalog);
-    this.#isTested = true;
+    this.isTested = true;
     this.#mayDelete = false;
     this.problem = undefined;
   }

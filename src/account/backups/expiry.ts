@@ -57,10 +57,10 @@ export function expiryOf(
   { series, hasBackupsElsewhere, database, resource, scope, settings, now }: BackedUpDatabase,
 ): Expiry {
   const ownIn = (each: SeriesContents) => each.backups.filter((backup) => scope.includes(backup.database));
-  const expired = (backups: Backup[], keepsLast: boolean) =>
-    [...expiryTimes(backups, { now, settings, database, keepsLast })].filter(([, at]) => at <= now).map((
-      [backup],
-    ) => backup);
+  const expired = (backups: Backup[], keepsLast: boolean, ended: SeriesContents[] = []) =>
+    [...expiryTimes(backups, { now, settings, database, keepsLast, ended })]
+      .filter(([, at]) => at <= now)
+      .map(([backup]) => backup);
   const ended = series.filter((each) => each.ended !== undefined && scope.includes(each.ended));
   const markers = [
     ...ended.map((series) => ({ series, file: END_MARKER })),
@@ -68,7 +68,8 @@ export function expiryOf(
   ];
   if (database === undefined) {
     return {
-      backups: expired(ended.flatMap(ownIn), false),
+      // This cluster's series do not tell the age of a database that has also lived in another.
+      backups: expired(ended.flatMap(ownIn), false, hasBackupsElsewhere ? [] : ended),
       leftovers: ended.flatMap(({ incomplete }) => incomplete),
       markers: markers.filter(({ series }) =>
         !hasBackupsElsewhere && series.lastBackupAt === undefined && series.incomplete.length === 0

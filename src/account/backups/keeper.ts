@@ -29,6 +29,8 @@ const NOT_LISTED = "The operator has not listed the bucket yet.";
 export interface BucketReport {
   readonly url: string;
   readonly isListed: boolean;
+  /** Whether a write has worked since the last failure. */
+  readonly isTested: boolean;
   /** Whether `unreadable` and `survey` may still grow. */
   readonly isReading: boolean;
   /** Why no backup can be written. */
@@ -107,6 +109,7 @@ export class BackupKeeper {
       opened,
       problem,
       isDown,
+      isTested = false,
       othersProblem,
       expiryProblem,
       survey,
@@ -122,8 +125,9 @@ export class BackupKeeper {
     return {
       url: this.settings.url,
       isListed: opened?.catalog.isListed === true,
+      isTested,
       isReading,
-      problem: problem ?? limitProblem(ownObjects),
+      problem: problem ?? limitProblem(this.settings, ownObjects),
       createProblem: isDown ? outage : othersProblem,
       expiryProblem,
       warnings: warnings.filter((each) => each !== undefined),
@@ -146,7 +150,7 @@ export class BackupKeeper {
     if (!opened?.catalog.isListed) return { settings, problem, series: undefined };
     const read = opened.reader.view(this.#latest(object), isDown);
     if (read !== undefined) {
-      return { settings, problem, limitProblem: limitProblem(ownObjects), otherFolders, ...read };
+      return { settings, problem, limitProblem: limitProblem(settings, ownObjects), otherFolders, ...read };
     }
     // If only writes fail, the queued read can still succeed, so do not report the bucket's problem yet.
     return { settings, problem: isDown ? problem : opened.reader.problemOf(object), series: undefined };

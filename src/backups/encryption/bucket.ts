@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { ServerSideEncryption } from "../../api/backups.ts";
 import type { Clock } from "../../util/clock.ts";
 import {
   type Bucket,
@@ -29,11 +30,12 @@ const MAX_FOLDERS = 1_000;
 export async function openEncryptedBucket(
   url: string,
   secret: Readonly<Record<string, string>>,
+  encryption: ServerSideEncryption | undefined,
   clock: Clock,
   env: Environment,
 ): Promise<Bucket> {
   const role = await roleOf(url, secret, clock, env);
-  const location = locationOf(url, secret, role && (() => role.ownKeys()));
+  const location = locationOf(url, secret, encryption, role && (() => role.ownKeys()));
   const keys = await parseKeys(secret.ageIdentity);
   const store = await openStore(location, clock, retryBriefly(clock));
   return {

@@ -80,7 +80,7 @@ export class Role {
         longest = await this.#sts.assume({ roleArn: this.arn, name: `${OPERATOR_NAME}-job`, hours, policy });
         granted = hours;
       } catch (error) {
-        if (!(error instanceof RefusedError) || hours === 1) throw error;
+        if (!(error instanceof RefusedError) || error.isAboutToken || hours === 1) throw error;
         refused = hours;
       }
     }

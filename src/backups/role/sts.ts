@@ -28,6 +28,10 @@ import { pathTooLong } from "./session_policy.ts";
 const DEADLINE_MS = 8_000;
 const GUIDE = "docs/tasks/administrator/set-up-backups.md#use-a-role-instead-of-keys";
 
+/** The codes with which STS refuses a request's parameters. Any other error can pass, even a refusal of the token. */
+const LASTING_CODES = ["ValidationError", "PackedPolicyTooLarge"];
+const TOKEN_CODES = ["InvalidIdentityToken", "ExpiredToken", "IDPRejectedClaim"];
+
 /** What to ask STS for. `policy` limits the keys to a part of the role's permissions. */
 export interface SessionRequest {
   readonly roleArn: string;
@@ -44,7 +48,11 @@ export interface Session {
 }
 
 /** STS has refused the token, the role or the session's length. Repeating the request does not help. */
-export class RefusedError extends BucketError {}
+export class RefusedError extends BucketError {
+  constructor(message: string, readonly isAboutToken: boolean) {
+    super("unavailable", message);
+  }
+}
 
 /** The STS that the operator's environment names. */
 export class Sts {
@@ -79,7 +87,7 @@ export class Sts {
     const token = await this.#readToken();
     const classify = (error: unknown) =>
       asProviderError(new Call("info", new AbortController().signal), error, clock.now()) as ProviderError;
-    const isTransient = (error: unknown) => ["retryable", "throttled"].includes(classify(error).errorClass);
+    const isTransient = (error: unknown) => !LASTING_CODES.includes(classify(error).code ?? "");
     try {
       return await withDeadline(
         { clock, ms: DEADLINE_MS, action: "A request to STS" },
@@ -145,9 +153,9 @@ export class Sts {
     // An error without a code comes from something else than STS, such as a proxy.
     if (code !== undefined && ["unauthorized", "rejected"].includes(errorClass)) {
       return new RefusedError(
-        "unavailable",
         `${sts} refused the role in AWS_ROLE_ARN (${code}). ` +
           `An administrator must check that it exists and trusts ${identityIn(token)}. See ${GUIDE}`,
+        TOKEN_CODES.includes(code),
       );
     }
     return new BucketError(

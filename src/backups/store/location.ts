@@ -6,6 +6,7 @@
 import { X509Certificate } from "node:crypto";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { ServerSideEncryption } from "../../api/backups.ts";
 import type { AwsKeys } from "../../providers/aws-rds/call.ts";
 
 /** A prefix in an S3 bucket. */
@@ -17,6 +18,9 @@ export interface S3Location {
   readonly region: string;
   readonly endpoint: string | undefined;
   readonly ca: string | undefined;
+  readonly encryption: ServerSideEncryption | undefined;
+  /** Whether the keys come from a role, and not from the Secret. */
+  readonly hasRole: boolean;
   /** A function returns the current keys of a role. */
   readonly credentials: AwsKeys | (() => Promise<AwsKeys>);
 }
@@ -53,6 +57,7 @@ export function roleArnOf(secret: Readonly<Record<string, string>>): string | un
 export function locationOf(
   url: string,
   secret: Readonly<Record<string, string>>,
+  encryption: ServerSideEncryption | undefined,
   roleKeys?: () => Promise<AwsKeys>,
 ): Location {
   const { protocol, hostname, pathname } = new URL(url);
@@ -64,6 +69,7 @@ export function locationOf(
     return value;
   };
   const optional = (...rule: Parameters<typeof required>) => secret[rule[0]] ? required(...rule) : undefined;
+  const sessionToken = optional("AWS_SESSION_TOKEN", isOneLine, "the token of the temporary keys");
   return {
     kind: "s3",
     bucket: hostname,
@@ -72,6 +78,8 @@ export function locationOf(
       "us-east-1",
     endpoint: optional("AWS_ENDPOINT_URL", isEndpoint, "a URL such as https://s3.example.com"),
     ca: optional("ca.crt", isCertificate, "a certificate in PEM format"),
+    encryption,
+    hasRole: roleKeys !== undefined,
     credentials: roleKeys ?? {
       accessKeyId: required(
         "AWS_ACCESS_KEY_ID",
@@ -79,6 +87,7 @@ export function locationOf(
         "the ID of an access key, or set AWS_ROLE_ARN instead",
       ),
       secretAccessKey: required("AWS_SECRET_ACCESS_KEY", isOneLine, "the secret of that access key"),
+      ...(sessionToken !== undefined && { sessionToken }),
     },
   };
 }

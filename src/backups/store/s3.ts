@@ -100,14 +100,14 @@ export class S3Store implements Store {
   }
 
   async put(key: string, Body: Uint8Array, abortSignal: AbortSignal): Promise<void> {
-    const command = new PutObjectCommand({ ...this.#object(key), Body });
+    const command = new PutObjectCommand({ ...this.#newObject(key), Body });
     await this.#request("s3:PutObject", () => this.#client.send(command, { abortSignal }));
   }
 
   async upload(key: string, Body: ReadableStream<Uint8Array>, maxBytes: number): Promise<void> {
     const upload = new Upload({
       client: this.#client,
-      params: { ...this.#object(key), Body },
+      params: { ...this.#newObject(key), Body },
       partSize: Math.max(MIN_PART_BYTES, Math.ceil(maxBytes / MAX_PARTS)),
       // One part is filled while another is sent.
       queueSize: 2,
@@ -144,6 +144,12 @@ export class S3Store implements Store {
 
   #object(key: string) {
     return { Bucket: this.location.bucket, Key: this.location.prefix + key };
+  }
+
+  /** The SDK sends these fields only with `PutObject` and `CreateMultipartUpload`. AWS rejects them on a part. */
+  #newObject(key: string) {
+    const { algorithm, kmsKeyId } = this.location.encryption ?? {};
+    return { ...this.#object(key), ServerSideEncryption: algorithm, SSEKMSKeyId: kmsKeyId };
   }
 
   #request<T>(action: string, work: () => Promise<T>): Promise<T> {

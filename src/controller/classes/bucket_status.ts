@@ -26,7 +26,7 @@ export function blockedCreates({ createProblem, isListed }: BucketReport): Verdi
 
 /** Returns the value of `BackupsReady`. */
 export function backupsReady(bucket: BucketReport): Verdict {
-  const { url, isListed, problem, expiryProblem, unreadable, newer } = bucket;
+  const { url, isTested, problem, expiryProblem, unreadable, newer } = bucket;
   const result = (status: Verdict["status"], reason: string, message: string) => ({
     status,
     reason,
@@ -36,7 +36,7 @@ export function backupsReady(bucket: BucketReport): Verdict {
   if (problem !== undefined) {
     return { status: "False", reason: "BucketUnavailable", message: normalize(problem) };
   }
-  if (!isListed) return PENDING;
+  if (!isTested) return PENDING;
   if (newer.length > 0) {
     const message = `A newer operator wrote documents in a later format to ${somePaths(newer)}. ` +
       "The backups that they concern are neither used nor expired. Upgrade the operator.";

@@ -319,15 +319,18 @@ export class ClassRuntime {
       this.#bucketSecret = this.#watchSecret(backups?.secretRef, () => this.#connectBucket());
     }
     const hasOtherClusters = !equal(spec?.recovery?.previousClusters, previous?.recovery?.previousClusters);
-    if (hasOtherSecret || hasOtherClusters || backups?.url !== previous?.backups?.url) this.#connectBucket();
+    const hasOtherStore = (["url", "serverSideEncryption", "kmsKeyId"] as const)
+      .some((field) => backups?.[field] !== previous?.backups?.[field]);
+    if (hasOtherSecret || hasOtherClusters || hasOtherStore) this.#connectBucket();
     else this.account.backups.requestList();
   }
 
   #connectBucket(): void {
     const { backups } = this.account;
-    const [secret, url] = [this.#bucketSecret, backups.settings?.url];
+    const secret = this.#bucketSecret;
+    const { url, encryption } = backups.settings ?? {};
     if (url === undefined || !secret?.loaded) return backups.connect(undefined);
-    backups.connect(() => this.#o.classes.openBucket(url, secret.texts()));
+    backups.connect(() => this.#o.classes.openBucket(url, secret.texts(), encryption));
   }
 
   /** Restarts polling the provider account after the credentials Secret is loaded or changed. */

@@ -14,7 +14,7 @@ import { historyLines, transferFields } from "../status/transfers.ts";
 import { userTable } from "../status/users.ts";
 import { printJson } from "../terminal/json.ts";
 
-/** How many lines the summary has below each table's header. A healthy database's summary then fits in 30. */
+/** How many lines the summary has below each table's header. A healthy database's summary then fits in 30, plus its monthly backups. */
 const SUMMARY_ROWS = { users: 3, points: 6 };
 
 /** Prints the status. An unhealthy database is not an error, as in `kubectl describe`. */
@@ -40,7 +40,12 @@ export async function status(invocation: Invocation): Promise<void> {
     ["Deletion:", deletion],
   ]).forEach((line) => print(line));
   printTable(invocation, userTable(database, now), SUMMARY_ROWS.users);
-  printTable(invocation, pointTable(points, now, verbose), SUMMARY_ROWS.points);
+  printTable(
+    invocation,
+    pointTable(points, now, verbose),
+    SUMMARY_ROWS.points,
+    (row) => points[row]?.monthly === true,
+  );
   if (points.some(({ kind, expiresAt }) => kind !== "Backup" && expiresAt) && unreadiness(database)) {
     print("No replaced or moved data expires while the database is not ready.");
   }
@@ -53,9 +58,12 @@ function printTable(
   { print, verbose }: Invocation,
   [header, ...rows]: readonly string[],
   limit = Infinity,
+  isAlwaysShown = (_row: number) => false,
 ): void {
   if (header === undefined) return;
-  const shown = verbose || rows.length <= limit ? rows : rows.slice(0, limit - 1);
+  const shown = verbose || rows.length <= limit
+    ? rows
+    : rows.filter((_, row) => row < limit - 1 || isAlwaysShown(row));
   for (const line of ["", header, ...shown]) print(line);
   if (shown.length < rows.length) print(`To see ${rows.length - shown.length} more, add --verbose.`);
 }

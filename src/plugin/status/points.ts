@@ -38,10 +38,13 @@ export function choiceTable(points: readonly RestorePoint[], now: number): strin
   );
 }
 
-function kindCell({ kind, unready, requested, isOfEarlierDatabase }: RestorePoint): string {
-  const remark = [unready, isOfEarlierDatabase && "earlier database", requested && "requested"].find(
-    Boolean,
-  );
+function kindCell({ kind, unready, requested, monthly, isOfEarlierDatabase }: RestorePoint): string {
+  const remark = [
+    unready,
+    isOfEarlierDatabase && "earlier database",
+    requested && "requested",
+    monthly && "monthly",
+  ].find(Boolean);
   return remark ? `${kind} (${remark})` : kind;
 }
 

@@ -19,6 +19,7 @@ import {
 import { lastRecovery } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
+import { monthlyBackups, type MonthlyRetention } from "./monthly_backups.ts";
 import { specOf } from "./spec.ts";
 import { tenancyOf, type Tenant, wasUndeletedFrom } from "./tenancy.ts";
 
@@ -68,10 +69,8 @@ export function hasPassed(time: string, now: number): boolean {
   return Date.parse(time) <= now + CLOCK_SKEW_MS;
 }
 
-/** What decides when backups expire. Times are in milliseconds. */
-export interface Retention {
-  readonly now: number;
-  readonly settings: BackupSettings;
+/** What decides when backups expire. */
+export interface Retention extends MonthlyRetention {
   /** The database, if it is known to exist. */
   readonly database: Database | undefined;
   /** Whether the tenant still has the database, and wants it backed up. */
@@ -83,7 +82,7 @@ export function expiryTimes(
   backups: readonly Backup[],
   retention: Retention,
 ): Map<Backup, number> {
-  const { now, settings: { keepMs }, keepsLast } = retention;
+  const { now, settings: { keepMs, monthlyAfterMs = keepMs }, keepsLast } = retention;
   const sorted = backups.toSorted(newestFirst);
   // A backup that is dated in the future may be older than the others.
   const past = sorted.filter(({ dataTime }) => hasPassed(dataTime, now));
@@ -92,9 +91,11 @@ export function expiryTimes(
   const room = Math.max(0, MAX_REQUESTED_BACKUPS - requested.filter((each) => kept.has(each)).length);
   const surplus = requested.filter((each) => !kept.has(each)).slice(room);
   const unreplaced = new Set(keepsLast ? keptUntilTrial(sorted, retention) : []);
+  const monthly = monthlyBackups(backups, retention);
   return new Map(sorted.map((backup) => {
     if (kept.has(backup) || unreplaced.has(backup)) return [backup, NEVER];
-    return [backup, surplus.includes(backup) ? LONG_AGO : Date.parse(backup.dataTime) + keepMs];
+    const lifeMs = monthly.has(backup) ? keepMs : monthlyAfterMs;
+    return [backup, surplus.includes(backup) ? LONG_AGO : Date.parse(backup.dataTime) + lifeMs];
   }));
 }
 

@@ -31,8 +31,12 @@ import {
   predatesRecovery,
   trialKindOf,
 } from "../model/backups.ts";
+import { monthlyBackups, type MonthlyChoice } from "../model/monthly_backups.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import { presentDatabase } from "./observation.ts";
+
+/** How many monthly backups take precedence in the status. That leaves room for the recent and the requested ones. */
+const MAX_LISTED_MONTHS = 40;
 
 /** Returns whether the resource's series are still being read. A result or a failure wakes the actor. */
 export function isBucketPending({ view: { backups } }: Context): boolean {
@@ -126,16 +130,16 @@ export function backupsStatus(ctx: Context): readonly ListedPoint[] {
   if (isObserveOnly(object) || (view.backups === undefined && !isClassUnknown(ctx))) return [];
   const backups = backupsOf(ctx);
   if (backups === undefined) return pointsByPlace(object.status).backups;
-  const expiries = expiriesOf(ctx, backups);
-  // Frequent scheduled backups must not hide those that were requested, or that have no expiry.
-  const { routine = [], notable = [] } = Object.groupBy(
-    backups,
-    (each) => wasScheduled(each) && expiries.get(each) !== NEVER ? "routine" : "notable",
-  );
-  const listed = [...notable, ...routine].slice(0, MAX_LISTED_BACKUPS).sort(newestFirst).reverse();
+  const outlooks = outlooksOf(ctx, backups);
+  // Frequent scheduled backups must not hide those that are monthly, were requested, or have no expiry.
+  const monthly = backups.filter((each) => outlooks.get(each)?.monthly).slice(0, MAX_LISTED_MONTHS);
+  const notable = backups.filter((each) => !wasScheduled(each) || outlooks.get(each)?.expiresAt === NEVER);
+  const byPriority = new Set([...monthly, ...notable, ...backups]);
+  const listed = [...byPriority].slice(0, MAX_LISTED_BACKUPS).sort(newestFirst).reverse();
   return listed.map((backup) => {
     const { id, database, dataTime, digests, trial } = backup;
-    const expiresAt = Math.max(expiries.get(backup) ?? NEVER, Date.parse(dataTime));
+    const outlook = outlooks.get(backup);
+    const expiresAt = Math.max(outlook?.expiresAt ?? NEVER, Date.parse(dataTime));
     return {
       name: BACKUP_PREFIX + id,
       kind: "Backup",
@@ -143,6 +147,7 @@ export function backupsStatus(ctx: Context): readonly ListedPoint[] {
       dataTime: rfc3339(Date.parse(dataTime)),
       bytes: digests.dump.bytes,
       ...(!wasScheduled(backup) && { requested: true }),
+      ...(outlook?.monthly === "final" && { monthly: true }),
       ...(!hasData(backup) && { empty: true }),
       ...(expiresAt !== NEVER && isSweptHere(ctx, backup) && { expiresAt: rfc3339(expiresAt) }),
       ...(trial &&
@@ -167,24 +172,34 @@ function isSweptHere(
   return view.predecessors === undefined && stored?.expiresAt !== undefined;
 }
 
-/** Returns the earliest time at which each backup can expire. */
-function expiriesOf(ctx: Context, backups: readonly Backup[]): Map<Backup, number> {
+/** How long a backup stays. */
+interface Outlook {
+  /** The earliest time at which it can expire. */
+  readonly expiresAt: number;
+  readonly monthly: MonthlyChoice | undefined;
+}
+
+function outlooksOf(ctx: Context, backups: readonly Backup[]): Map<Backup, Outlook> {
   const { object, view } = ctx;
   if (view.backups === undefined) return new Map();
   const { series = [], settings } = view.backups;
   const ownKey = databaseKeyOf(recordedFirstId(object) ?? "");
   return new Map([...Map.groupBy(backups, ({ databaseKey }) => databaseKey)].flatMap(([key, group]) => {
-    const keepsLast = key === ownKey
-      ? backupPolicyOf(object) === "Scheduled"
-      : !series.some(({ databaseKey, ended }) => databaseKey === key && ended !== undefined);
-    return [
-      ...expiryTimes(group, {
-        now: view.wallNow,
-        settings,
-        database: key === ownKey ? presentDatabase(ctx) : undefined,
-        keepsLast,
-      }),
-    ];
+    const ended = series.filter(({ databaseKey, ended }) => databaseKey === key && ended !== undefined);
+    const retention = {
+      now: view.wallNow,
+      settings,
+      database: key === ownKey ? presentDatabase(ctx) : undefined,
+      keepsLast: key === ownKey ? backupPolicyOf(object) === "Scheduled" : ended.length === 0,
+      ended,
+    };
+    const choices = monthlyBackups(group, retention);
+    return [...expiryTimes(group, retention)].map(([backup, time]) => {
+      const monthly = choices.get(backup);
+      const mayGoSooner = monthly === "provisional" && time !== NEVER;
+      const expiresAt = mayGoSooner ? Date.parse(backup.dataTime) + settings.monthlyAfterMs! : time;
+      return [backup, { expiresAt, monthly }] as const;
+    });
   }));
 }
 

@@ -111,6 +111,27 @@ Deno.test("an update cannot make a class invalid", async () => {
   }
 });
 
+Deno.test("a class with monthly backups takes a shorter keep only in two steps", async () => {
+  const backups = { url: "s3://bucket", secretRef: { name: "bucket" } };
+  const edit = (backups: object) => request(kube, "PATCH", `${CLASSES}/${ns.name}`, { spec: { backups } });
+  await request(kube, "POST", CLASSES, rdsClass(ns.name, { provider: "postgres", backups }));
+  try {
+    for (
+      const [change, expected] of [
+        [{ keep: "365d", monthlyAfter: "14d" }, 200],
+        [{ keep: null, monthlyAfter: null }, 422],
+        [{ keep: "14d", monthlyAfter: null }, 422],
+        [{ keep: "364d" }, 422],
+        [{ keep: "8760h", monthlyAfter: "7d" }, 200],
+        [{ monthlyAfter: null }, 200],
+        [{ keep: "90d", monthlyAfter: "14d" }, 200],
+      ] as const
+    ) assertEquals((await edit(change)).status, expected, JSON.stringify(change));
+  } finally {
+    await request(kube, "DELETE", `${CLASSES}/${ns.name}`);
+  }
+});
+
 async function applyAs(manager: string, object: object) {
   const args = ["apply", "--server-side", `--field-manager=${manager}`, "-o=json", "-f-"];
   return JSON.parse(await succeeds(kube.kubectlWith({ stdin: JSON.stringify(object) }, ...args))).spec;

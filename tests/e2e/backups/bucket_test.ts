@@ -66,8 +66,8 @@ async function contract(t: Deno.TestContext, storage: Storage, work: { path: str
     env: { WORK: work.path },
     streamerEnv,
   });
-  const upload = async (folder: string, script: string) =>
-    program(script, await bucket.streamerEnv({ direction: "upload", folder, sourceBytes: 1 }));
+  const upload = async (folder: string, script: string, to: Bucket = bucket) =>
+    program(script, await to.streamerEnv({ direction: "upload", folder, sourceBytes: 1 }));
   const download = async (digests: DumpDigests, from: Bucket = bucket) => {
     await Deno.writeTextFile(`${work.path}/received`, "");
     const state = await runJob(
@@ -153,7 +153,7 @@ Deno.test("a bucket in S3", async (t) => {
   const { name: Bucket, url, secret } = storage;
   const unfinished = async () =>
     (await s3.client.listMultipartUploads({ Bucket, Prefix: "backups/c/dump.age" })).Uploads?.length ?? 0;
-  const { digests, download } = await contract(t, { ...storage, unfinished }, work);
+  const { digests, upload, download } = await contract(t, { ...storage, unfinished }, work);
   using bucket = await open(url, secret);
 
   await t.step("a writer's odd names and headers do not look like an outage", async () => {
@@ -170,6 +170,21 @@ Deno.test("a bucket in S3", async (t) => {
     await assertFails(wrong.list("", signal), "unavailable", "AWS_SECRET_ACCESS_KEY");
     using _ = storage.deny("DELETE");
     await assertFails(bucket.delete("new.age", signal), "unavailable", "s3:DeleteObject");
+  });
+
+  await t.step("only PutObject and CreateMultipartUpload ask for server-side encryption", async () => {
+    using encrypting = await open(url, secret, { algorithm: "AES256" });
+    await encrypting.write("e/manifest.age", 1, signal);
+    assertEquals(await encrypting.read("e/manifest.age", signal), 1);
+    const { phase, message } = await runJob(await upload("e", `${SEND}; touch complete`, encrypting));
+    assertEquals(phase, "Succeeded", message);
+    assertEquals(storage.encrypted.map((line) => line.replace(`/${Bucket}/backups/e/`, "")), [
+      "PUT manifest.age?x-id=PutObject",
+      "POST dump.age?uploads=",
+      "PUT privileges.age?x-id=PutObject",
+    ]);
+    using mistyped = await open(url, secret, { algorithm: "aws:kms", kmsKeyId: "unknown" });
+    await assertFails(mistyped.write("e/manifest.age", 1, signal), "unavailable", "kmsKeyId");
   });
 
   await t.step("a streamer uses the operator's proxy", async () => {

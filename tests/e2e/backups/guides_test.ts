@@ -92,6 +92,7 @@ Deno.test("the guides to backups work", async (t) => {
     await settles("spare", (status) => backupsIn(status)?.[0]?.empty);
     await reader.follow(SET_UP, "Let trials load the rows", { FREE_GB: "20", WAL_GB: "1" });
     await settles("orders", (status) => backupsIn(status)?.[0]?.trial === "Full");
+    await reader.follow(SET_UP, "Keep a year of backups");
     await reader.follow(SET_UP, "Rotate the key");
   });
 
@@ -122,6 +123,7 @@ Deno.test("the guides to backups work", async (t) => {
   await step("turn backups off, and erase them", async () => {
     await developer.follow(USE, "Turn backups off");
     await settles("orders", (status) => backupsIn(status)?.every(({ expiresAt }) => expiresAt));
+    assert(backupsIn(await statusOf("orders"))![0]!.monthly);
     const own = await manifestOf("orders");
     const [cluster = "", , , DATABASE_KEY = ""] = own.split("/");
     const ofStaging = own.replace(cluster, "staging").replace(DATABASE_KEY, "0".repeat(20));

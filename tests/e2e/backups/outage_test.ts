@@ -32,7 +32,7 @@ Deno.test("an outage of the bucket", async (t) => {
     s3.stop(status);
   };
   const retry = retryThroughOutage(clock, seededRandom(1));
-  const store = await openStore(locationOf(bucket.url, bucket.secret), systemClock, retry);
+  const store = await openStore(locationOf(bucket.url, bucket.secret, undefined), systemClock, retry);
   using _ = { [Symbol.dispose]: () => store.close() };
   const download = async (interrupt: () => void) => {
     const chunks: Uint8Array[] = [];

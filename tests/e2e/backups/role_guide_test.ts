@@ -11,6 +11,7 @@ import { Reader } from "../docs/reader.ts";
 import { borrowKube } from "../support/borrowed_kube.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
 import { Namespace } from "../support/namespace.ts";
+import { runOrThrow } from "../support/process.ts";
 import { startRds } from "../support/rds.ts";
 import { AUDIENCE, roleCommand } from "../support/sts.ts";
 
@@ -74,6 +75,20 @@ Deno.test("the guides create a role that trusts only the operator, and then a ne
     `kubectl() { echo '{"issuer":"https://new.example/id/1","jwks_uri":"https://new.example/keys"}'; }`;
   const recovered = await roleAfter(newCluster, steps[0]!, update);
   assertEquals(recovered.AssumeRolePolicyDocument.Statement, trustOf("new.example/id/1"));
+});
+
+Deno.test("the guide's policies name the account's partition", async () => {
+  const steps = await Promise.all(["TRUST=", "create-role", "policy-name write"].map(roleCommand));
+  const script = `exec 3>&1; ROLE=backups BUCKET=bucket
+    kubectl() { echo '{"issuer":"https://example.com"}'; }
+    aws() {
+      case "$*" in
+        *"--query Arn"*) echo arn:aws-cn:iam::${ACCOUNT}:root ;;
+        *) echo "$@" >&3 ;;
+      esac
+    }`;
+  const calls = await runOrThrow("bash", ["-ec", [script, ...steps].join("\n")]);
+  assertEquals(new Set(calls.match(/arn:[^:]*:\w+/g)), new Set(["arn:aws-cn:iam", "arn:aws-cn:s3"]));
 });
 
 Deno.test("on AWS, a Job can use a KMS key only through S3", async () => {

@@ -18,6 +18,7 @@ import { NAME, SYSTEM } from "../support/installed.ts";
 import { runJob } from "../support/local_jobs.ts";
 import { CLASSES, classReaches, request, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
+import { KMS_KEY } from "../support/s3.ts";
 import { inOrder } from "../support/steps.ts";
 import { ROLE_ARN, startS3WithRole, startStsProxy, tokenOf } from "../support/sts.ts";
 
@@ -177,6 +178,45 @@ async function renewal({ sts, ...w }: World) {
   await w.useToken();
 }
 
+async function passingErrors({ sts, ...w }: World) {
+  const bucket = await w.open();
+  const jobKeys = () => bucket.streamerEnv({ direction: "upload", folder: "a", sourceBytes: 1 });
+  for (const code of ["InvalidIdentityToken", "AccessDenied"]) {
+    for (const request of [jobKeys, () => bucket.list("", signal)]) {
+      w.pass(6 * MINUTE);
+      sts.errors.push(code);
+      await request();
+      assertEquals([sts.errors, bucket.warning()], [[], undefined]);
+    }
+  }
+  sts.errors.push(...Array(3).fill("InvalidIdentityToken"));
+  await assertRejects(jobKeys, BucketError, "InvalidIdentityToken");
+  assertEquals(bucket.warning(), undefined);
+}
+
+async function temporaryKeys({ storage, ...w }: World) {
+  const task = { direction: "upload", folder: "a", sourceBytes: 1 } as const;
+  const keys = await w.clientOf(await (await w.open()).streamerEnv(task)).config.credentials();
+  const secret = {
+    AWS_ROLE_ARN: "",
+    AWS_ACCESS_KEY_ID: keys.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: keys.secretAccessKey,
+  };
+  const [without, bucket] = [
+    await w.open(secret),
+    await w.open({ ...secret, AWS_SESSION_TOKEN: keys.sessionToken }),
+  ];
+  const key = `a/${FILES.dump}`;
+  await assertRejects(() => without.write(key, 1, signal), BucketError, "AWS_SESSION_TOKEN");
+  await bucket.write(key, 1, signal);
+  await w.clientOf(await bucket.streamerEnv(task)).putObject({
+    Bucket: storage.name,
+    Key: `backups/${key}`,
+    Body: "a",
+  });
+  await storage.delete(key);
+}
+
 async function hostileSecret({ storage, sts, env, ...w }: World) {
   const received: string[] = [];
   await using thief = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async (request) => {
@@ -257,6 +297,31 @@ async function outage({ app, sts, ...w }: World) {
   assertEquals((await app.query("TABLE orders")).length, 1);
 }
 
+async function encryption({ rig, app, storage, s3, ...w }: World) {
+  const backups = { url: `${storage.url}/encrypted`, secretRef, verifyMaxSizeGb: 1 };
+  // Random values do not compress, so the dump has two parts.
+  await app.query("CREATE TABLE noise AS SELECT gen_random_uuid() FROM generate_series(1, 330000)");
+  await s3.allow(storage, "read", "write", "onlyEncrypted");
+  await rig.configure(undefined, { backups }, [rig.to]);
+  assertStringIncludes(
+    await w.classIs("BackupsReady", "False/BucketUnavailable"),
+    "spec.backups.serverSideEncryption",
+  );
+  await app.ns.waitFor("db", ({ status }) => backupsIn(status) === undefined);
+  await rig.configure(undefined, {
+    backups: { ...backups, serverSideEncryption: "aws:kms", kmsKeyId: KMS_KEY },
+  }, [rig.to]);
+  await w.classIs("BackupsReady", "True/Available");
+  await app.ns.waitFor("db", ({ status }) => backupsIn(status)?.[0]?.verifiedAt !== undefined);
+  assert(storage.requests.some((line) => /encrypted.*partNumber=2/.test(line)));
+  const dump = (await storage.list("encrypted/")).find((key) => key.endsWith(FILES.dump));
+  const { SSEKMSKeyId } = await s3.client.headObject({ Bucket: storage.name, Key: `backups/${dump}` });
+  assertEquals(SSEKMSKeyId, `arn:aws:kms:${KMS_KEY}`);
+  await app.query("DROP TABLE noise");
+  await succeeds(app.shell("kubectl edb restore db --from backup/latest --yes"));
+  assertEquals((await app.query("SELECT FROM noise OFFSET 329999")).length, 1);
+}
+
 async function recovery({ rig, app, storage, ...w }: World) {
   await w.s3.allow(storage, "read");
   await rig.from.halt("SIGQUIT");
@@ -279,12 +344,15 @@ Deno.test("a bucket with a role", async (t) => {
     const [name, run] of [
       ["a Job's keys can either write or read one dump, and do nothing else", jobKeys],
       ["the operator's keys are renewed with the current token, and outlast an outage", renewal],
+      ["a passing error of STS fails no request, and is not taken for a limit of the role", passingErrors],
+      ["the operator and its Jobs use temporary keys from the Secret", temporaryKeys],
       ["the Secret cannot redirect the token, and nothing falls back to other keys", hostileSecret],
       ["neither a tenant's token nor the operator's Kubernetes token opens the bucket", otherTokens],
       ["the class reports a role that does not trust the cluster, without a backup", untrusted],
       ["short sessions are a warning, and block neither a backup nor its trial", shortSessions],
       ["the operator renews its keys after an outage of STS, and restores", outage],
       ["a role that can only read is enough for a recovery", recovery],
+      ["a bucket that demands encryption takes a backup of several parts, a trial and a restore", encryption],
     ] as const
   ) await step(name, () => run(world));
 });

@@ -21,6 +21,9 @@ export type S3Server = Awaited<ReturnType<typeof startS3>>;
 /** A bucket of an {@linkcode S3Server}. Its helpers take keys below the prefix, and neither encrypt nor decrypt. */
 export type S3Bucket = Awaited<ReturnType<S3Server["newBucket"]>>;
 
+/** The only key of the server's KMS. */
+export const KMS_KEY = "backups";
+
 const PREFIX = "backups/";
 
 /** Starts a server. Share it between tests, and give each a bucket. Only the test node needs another address. */
@@ -50,6 +53,7 @@ export async function startS3(hostname = "127.0.0.1", port = 0, env: Record<stri
       MINIO_SCANNER_SPEED: "slowest",
       // Skips the preallocation of large buffers.
       MINIO_CI_CD: "on",
+      MINIO_KMS_SECRET_KEY: `${KMS_KEY}:${btoa("k".repeat(32))}`,
       ...env,
     },
   });
@@ -70,7 +74,7 @@ export async function startS3(hostname = "127.0.0.1", port = 0, env: Record<stri
       const Bucket = `bucket-${++buckets}`;
       await client.createBucket({ Bucket });
       const object = (key: string) => ({ Bucket, Key: PREFIX + key });
-      const traffic: Traffic = { requests: [], denied: new Set() };
+      const traffic: Traffic = { requests: [], encrypted: [], denied: new Set() };
       proxy.buckets.set(Bucket, traffic);
       return {
         name: Bucket,
@@ -83,6 +87,7 @@ export async function startS3(hostname = "127.0.0.1", port = 0, env: Record<stri
           ageIdentity: await generateX25519Identity(),
         },
         requests: traffic.requests,
+        encrypted: traffic.encrypted,
         /** Answers requests of this method with AccessDenied, until the result is disposed. */
         deny(method: "DELETE" | "PUT" | "GET"): Disposable {
           traffic.denied.add(method);
@@ -111,6 +116,8 @@ export async function startS3(hostname = "127.0.0.1", port = 0, env: Record<stri
 interface Traffic {
   /** The method and path of each request so far. */
   readonly requests: string[];
+  /** Those that had a header for server-side encryption. */
+  readonly encrypted: string[];
   readonly denied: Set<string>;
 }
 
@@ -123,6 +130,9 @@ async function startProxy(hostname: string, port: number, target: string) {
     const { method = "", url = "", headers } = incoming;
     const traffic = buckets.get(url.split(/[/?]/)[1]!);
     traffic?.requests.push(`${method} ${url}`);
+    if (Object.keys(headers).some((name) => name.startsWith("x-amz-server-side-encryption"))) {
+      traffic?.encrypted.push(`${method} ${url}`);
+    }
     if (outageStatus !== undefined) {
       outgoing.statusCode = outageStatus;
       return void incoming.on("end", () => outgoing.end("no healthy upstream")).resume();

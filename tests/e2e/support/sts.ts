@@ -19,6 +19,12 @@ export const ROLE_GUIDE = [
   "Use a role instead of keys",
 ] as const;
 const POLICY = "backups";
+const DENY_UNENCRYPTED = {
+  Effect: "Deny",
+  Action: "s3:PutObject",
+  Resource: "arn:aws:s3:::*",
+  Condition: { Null: { "s3:x-amz-server-side-encryption": "true" } },
+};
 
 /** Returns the guide's command that contains `words`. */
 export async function roleCommand(words: string): Promise<string> {
@@ -49,13 +55,17 @@ export async function startS3WithRole(
   );
   return {
     ...s3,
-    /** Gives the role only these of the guide's policies, with its condition for MinIO. */
-    async allow({ name, secret }: S3Bucket, ...policies: ("read" | "write")[]): Promise<void> {
+    /** Gives the role only these of the guide's policies, with its condition for MinIO. `onlyEncrypted` is a company's own. */
+    async allow(
+      { name, secret }: S3Bucket,
+      ...policies: ("read" | "write" | "onlyEncrypted")[]
+    ): Promise<void> {
       const condition = JSON.parse(`{${/`("Condition".*)`/.exec(await readSection(...ROLE_GUIDE))![1]}}`);
-      const Statement = [];
-      for (const policy of policies) {
+      const Statement: object[] = policies.includes("onlyEncrypted") ? [DENY_UNENCRYPTED] : [];
+      for (const policy of policies.filter((each) => each !== "onlyEncrypted")) {
         const [document] = /\{"Version".*\}/s.exec(await roleCommand(`--policy-name ${policy}`))!;
-        const statements: object[] = JSON.parse(document.replace(/'\$\{?BUCKET.*?'/g, name)).Statement;
+        const text = document.replace(/'\$\{?BUCKET.*?'/g, name).replace(/'\$\{?PARTITION.*?'/g, "aws");
+        const statements: object[] = JSON.parse(text).Statement;
         Statement.push(...statements.map((each) => ({ ...each, ...condition })));
       }
       const body = JSON.stringify({ Version: "2012-10-17", Statement });
@@ -92,6 +102,8 @@ export function startStsProxy(stack: AsyncDisposableStack, target: string) {
     url: "",
     requests: [] as URLSearchParams[],
     isDown: false,
+    /** The error codes with which the next requests are answered. */
+    errors: [] as string[],
     /** The role's maximum session duration, which is enforced as on AWS. */
     maxSeconds: 43_200,
     /** If set, the operator's own keys seem to expire after this time. MinIO's shortest session has 15 minutes. */
@@ -101,8 +113,11 @@ export function startStsProxy(stack: AsyncDisposableStack, target: string) {
     const body = new URLSearchParams(await incoming.text());
     sts.requests.push(body);
     if (sts.isDown) return new Response("no healthy upstream", { status: 503 });
-    if (Number(body.get("DurationSeconds")) > sts.maxSeconds) {
-      return new Response("<ErrorResponse><Error><Code>ValidationError</Code></Error></ErrorResponse>", {
+    const code = Number(body.get("DurationSeconds")) > sts.maxSeconds
+      ? "ValidationError"
+      : sts.errors.shift();
+    if (code !== undefined) {
+      return new Response(`<ErrorResponse><Error><Code>${code}</Code></Error></ErrorResponse>`, {
         status: 400,
       });
     }

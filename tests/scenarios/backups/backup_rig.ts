@@ -41,7 +41,7 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
   const classes = new FakeClasses(world.clock);
   const configure = (settings: Settings, more: Partial<ClassSpec> = {}) => {
     const backups = { url: "s3://bucket/prefix", secretRef: { name: "bucket" }, ...initial, ...settings };
-    backupOracle.keepMs = parseDuration(backups.keep ?? "14d");
+    backupOracle.keepMs = parseDuration(backups.monthlyAfter ?? backups.keep ?? "14d");
     classes.apply("gold", { provider: "postgres", backups, ...more }, { isDefault: true });
   };
   const setKeys = (ageIdentity: string) => classes.writeSecret(OWN_NAMESPACE, "bucket", { ageIdentity });

@@ -162,7 +162,24 @@ backupTest(
     assertEquals(warns(), false);
     rig.create("sales");
     await rig.world.waitFor(warns, 10_000);
-    rig.configure({ interval: "1h" });
-    await rig.world.waitFor(() => !warns(), 10_000);
+    for (const fix of [{ interval: "1h" }, { monthlyAfter: "14d" }]) {
+      rig.configure({});
+      await rig.world.waitFor(warns, 10_000);
+      rig.configure(fix);
+      await rig.world.waitFor(() => !warns(), 10_000);
+    }
   },
 );
+
+backupTest("BackupsReady is never True for a slow bucket that takes no writes", {}, async (rig) => {
+  rig.bucket.fault = "full";
+  rig.bucket.latencyMs = 5_000;
+  const seen = new Set<string | undefined>();
+  for (let second = 0; second < 20; second++) {
+    // Each edit has the status written.
+    rig.configure({ keep: `${20 + second}d` });
+    await rig.world.run(1_000);
+    seen.add(rig.backupsReady());
+  }
+  assertEquals([...seen], ["Unknown/Pending", "False/BucketUnavailable"]);
+});

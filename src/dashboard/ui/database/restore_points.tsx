@@ -41,6 +41,7 @@ export function RestorePoints({ row, restorePoints, backups }: Props): JSX.Eleme
               {KINDS[kind]}
               {backup.requested && " on request"}
               {isOfEarlierDatabase && " of an earlier database"}
+              {backup.monthly && " (monthly)"}
               {unready && ` (${displayText(unready)})`} · {kind === "Returned" ? "replaced" : "data from"}
               {" "}
               <RelativeTime at={displayText(dataTime)} /> · {expiresAt === undefined ? "no expiry" : (

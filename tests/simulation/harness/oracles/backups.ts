@@ -41,7 +41,7 @@ function mayDelaySchedule(
 }
 
 export class BackupOracle {
-  /** The class's `keep`, unless an operator's clock can be wrong. */
+  /** The class's `monthlyAfter` or else its `keep`, unless an operator's clock can be wrong. */
   keepMs: number | undefined;
   /** Likewise, its `interval`. */
   intervalMs: number | undefined;

@@ -1,0 +1,80 @@
+/**
+ * Chooses the backup of each month that outlasts `monthlyAfter`. The choice is never stored, so an operator that does
+ * not know the field keeps every backup until `keep`.
+ *
+ * @module
+ */
+import type { BackupSettings } from "../../api/backups.ts";
+import { TAG } from "../../api/constants.ts";
+import { timeInBackupId } from "../../backups/layout.ts";
+import { type Backup, hasData, isVerified, newestFirst, wasScheduled } from "../../backups/manifest.ts";
+import type { SeriesContents } from "../../backups/series.ts";
+
+const DAY_MS = 86_400_000;
+/** It must not depend on `monthlyAfter`, or a longer value would erase the backups of purged databases. */
+const SHORT_LIFE_MS = 30 * DAY_MS;
+
+/** What decides which backups are monthly. */
+export interface MonthlyRetention {
+  /** In milliseconds since the epoch. */
+  readonly now: number;
+  readonly settings: BackupSettings;
+  /** If the database was purged, its series that have an end marker. */
+  readonly ended: readonly SeriesContents[];
+}
+
+/** A later trial or backup can still replace a `provisional` choice. */
+export type MonthlyChoice = "final" | "provisional";
+
+/** Returns the monthly ones among the backups of one database. */
+export function monthlyBackups(
+  backups: readonly Backup[],
+  retention: MonthlyRetention,
+): Map<Backup, MonthlyChoice> {
+  const { now, settings, ended } = retention;
+  if (settings.monthlyAfterMs === undefined || wasShortLived(retention)) return new Map();
+  const oldestFirst = backups.toSorted(newestFirst).reverse();
+  const getsTrials = settings.verifyIntervalMs > 0 && ended.length === 0;
+  // Only the newest backup gets a trial, even if it has had one.
+  const nextTried = getsTrials
+    ? oldestFirst.findLast(({ dataTime }) => Date.parse(dataTime) <= now)
+    : undefined;
+  const months = Map.groupBy(oldestFirst.filter(wasScheduled).filter(hasData), monthAndOwner);
+  return new Map(
+    months.values().map((month) => {
+      const chosen = month.find(isVerified) ?? month.find(isUntried) ?? month[0]!;
+      const isBest = isVerified(chosen) ? chosen !== nextTried : isUntried(chosen) && !getsTrials;
+      // A backup that began in the month can end on the next day.
+      const mayGrow = ended.length === 0 && now < monthStart(chosen.dataTime, 1) + DAY_MS;
+      const mayReorder = month.length > 1 && month.some((each) => each === nextTried);
+      return [chosen, !isBest && (mayGrow || mayReorder) ? "provisional" : "final"];
+    }),
+  );
+}
+
+function isUntried({ trial }: Backup): boolean {
+  return trial === undefined;
+}
+
+/** A backup cannot stand in for one that another tenant restores, or that another cluster or class expires. */
+function monthAndOwner({ dataTime, cluster, database: { tags } }: Backup): string {
+  return [monthStart(dataTime, 0), cluster, tags[TAG.className], tags[TAG.namespaceUid]].join("/");
+}
+
+/** Returns whether the database was purged soon after its first backup, as a preview is. */
+function wasShortLived({ now, settings, ended }: MonthlyRetention): boolean {
+  const [oldest] = ended.flatMap(({ backups, unreadable }) => [
+    ...backups.map(({ dataTime }) => dataTime),
+    ...unreadable.map(({ id }) => timeInBackupId(id)),
+  ]).sort();
+  if (oldest === undefined) return false;
+  // Once its earlier months have expired, every purged database looks short-lived.
+  if (monthStart(oldest, -1) + settings.keepMs <= now) return false;
+  return ended.every((series) => Date.parse(series.ended!.time) - Date.parse(oldest) < SHORT_LIFE_MS);
+}
+
+/** Returns the start of the UTC month that is `offset` months after that of `time`. */
+function monthStart(time: string, offset: number): number {
+  const date = new Date(time);
+  return Date.UTC(date.getUTCFullYear(), date.getUTCMonth() + offset);
+}

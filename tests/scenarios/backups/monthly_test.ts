@@ -1,0 +1,143 @@
+/** Past `monthlyAfter`, one backup of each month stays. @module */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { copy } from "../../../src/plugin/commands/copy.ts";
+import { status } from "../../../src/plugin/commands/status.ts";
+import { HOUR } from "../../support/fleet.ts";
+import { runPlugin } from "../../support/plugin.ts";
+import { backupsIn } from "../../support/points.ts";
+import { withLossRig } from "../recovery/loss_rig.ts";
+import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
+
+const YEAR = { keep: "365d", monthlyAfter: "14d", startTime: "00:00" };
+
+const dateOf = (id: string) => id.replace(/(....)(..)(..).*/, "$1-$2-$3");
+const dates = (rig: BackupRig) => rig.stored().map(dateOf);
+const monthly = (rig: BackupRig) =>
+  backupsIn(rig.status())!.filter((each) => each.monthly).map(({ id }) => id);
+/** The clock starts on January 1, 2026. */
+const skipTo = (rig: BackupRig, date: string) => rig.skip(Date.parse(date) - rig.world.clock.now());
+
+async function purge({ edit, world }: BackupRig): Promise<void> {
+  edit({ recoveryWindow: "0s" });
+  await world.run(5_000);
+  await world.delete("orders");
+  await world.run(SWEEP);
+}
+
+Deno.test("430 eventful days leave the right backup of each month", () =>
+  withLossRig(async (rig) => {
+    const { world, jobs } = rig;
+    rig.configure(YEAR);
+    await rig.backedUp();
+    const promised = new Map<string, string>();
+    const breakDumps = () => jobs.fate = () => ["unloadable", 0];
+    const mendDumps = () => jobs.fate = () => ["succeeds", 0];
+    const configure = (settings: object) => {
+      rig.configure(settings);
+      promised.clear();
+    };
+    /** What happens after a day's backup. */
+    const events: Record<string, () => unknown> = {
+      "2026-03-31": breakDumps,
+      "2026-04-20": mendDumps,
+      "2026-05-20": breakDumps,
+      "2026-06-30": mendDumps,
+      "2026-07-31": rig.dropTables,
+      "2026-08-09": () => {
+        rig.transfers.oracle.emptyMs = 0;
+        rig.transfers.oracle.write();
+      },
+      "2026-09-15": () => rig.edit({ backupPolicy: "None" }),
+      "2026-09-16": () => rig.edit({ backupPolicy: "Scheduled" }),
+      "2026-10-01": () => rig.ask({ kind: "Backup" }),
+      "2026-10-10": () => configure({ ...YEAR, monthlyAfter: undefined }),
+      "2026-10-20": () => configure(YEAR),
+      "2026-12-03": () => rig.lose().then(() => rig.recover()),
+    };
+    for (let day = 1; day <= 430; day++) {
+      const date = new Date(Date.UTC(2026, 0, 1 + day)).toISOString().slice(0, 10);
+      await skipTo(rig, date);
+      for (const { id, expiresAt = "" } of backupsIn(rig.status())!) {
+        if (expiresAt > (promised.get(id) ?? "")) promised.set(id, expiresAt);
+      }
+      const stored = rig.stored();
+      for (const [id, time] of promised) {
+        assert(stored.includes(id) || Date.parse(time) <= world.clock.now(), `${id} went before ${time}`);
+      }
+      await events[date]?.();
+    }
+    const expected = [
+      "2026-04-21", // The earlier trials failed.
+      "2026-05-05",
+      "2026-06-01", // Every trial failed.
+      "2026-07-01",
+      "2026-08-10", // The earlier backups were empty.
+      "2026-09-07",
+      "2026-10-05",
+      "2026-11-02",
+      "2026-12-03", // The first backup after a recovery gets a trial.
+      "2027-01-07",
+      "2027-02-04",
+      "2027-03-04",
+    ];
+    assertEquals(monthly(rig).map(dateOf), expected);
+    assertEquals(dates(rig).slice(0, -14), expected.slice(0, -1));
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${rig.stored()[0]}` }), "Complete");
+
+    await purge(rig);
+    await rig.skip(15 * DAY);
+    assertEquals(dates(rig), expected);
+    await skipTo(rig, "2028-03-01");
+    assertEquals(dates(rig), expected.slice(-1));
+    await skipTo(rig, "2028-03-05");
+    assertEquals(rig.bucket.objects.size, 0);
+  }));
+
+backupTest("without a verified backup, a month keeps the first that failed no trial", YEAR, async (rig) => {
+  rig.jobs.fate = () => ["unloadable", 0];
+  rig.create();
+  await rig.world.reaches("orders", "BackedUp", "False/TrialFailed", SWEEP, 1_000);
+  rig.configure({ verifyInterval: "0s" });
+  await rig.ask({ kind: "Backup" });
+  for (const date of ["2026-01-02", "2026-01-03", "2026-03-01"]) await skipTo(rig, date);
+  assertEquals(dates(rig), ["2026-01-02", "2026-03-01"]);
+});
+
+for (const [days, left] of [[29, 0], [30, 1]] as const) {
+  backupTest(
+    `a database that is purged after ${days} days leaves ${left} monthly backups`,
+    YEAR,
+    async (rig) => {
+      await rig.backedUp();
+      await rig.skip(days * DAY);
+      await purge(rig);
+      rig.configure({ monthlyAfter: "60d" });
+      await rig.skip(61 * DAY);
+      assertEquals(rig.stored().length, left);
+    },
+  );
+}
+
+Deno.test("a database that is purged soon after its recovery in a new cluster keeps its monthly backup", () =>
+  withLossRig(async (rig) => {
+    await rig.backedUp();
+    await rig.skip(40 * DAY);
+    rig.loseAll();
+    rig.configure(YEAR, { recovery: { previousClusters: [...rig.world.kube.previousClusters] } });
+    await rig.waits();
+    await rig.recover();
+    await rig.world.run(SWEEP);
+    await purge(rig);
+    await rig.skip(15 * DAY);
+    assertEquals(dates(rig), ["2026-01-01", "2026-02-10", "2026-02-10"]);
+  }));
+
+backupTest("hourly backups do not hide the monthly ones", { ...YEAR, interval: "1h" }, async (rig) => {
+  const oldest = await rig.backedUp();
+  await skipTo(rig, "2026-02-01");
+  for (let hour = 0; hour < 65; hour++) await rig.skip(HOUR);
+  assertEquals([monthly(rig), rig.listed().at(-1)], [rig.stored().slice(0, 2), rig.stored().at(-1)]);
+  assertStringIncludes(await runPlugin(rig.world, status, "orders"), oldest);
+  await runPlugin(rig.world, copy, `orders opened --from=backup/${oldest}`);
+  assertEquals(rig.status("opened").internal!.copySource!.backup, oldest);
+});
