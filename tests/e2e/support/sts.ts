@@ -4,6 +4,7 @@
  * @module
  */
 import { createHash } from "node:crypto";
+import { FILES } from "../../../src/backups/layout.ts";
 import { codeBlocks, readSection } from "../../docs/support.ts";
 import { NAME, SYSTEM } from "./installed.ts";
 import type { Kube } from "./kube.ts";
@@ -19,10 +20,12 @@ export const ROLE_GUIDE = [
   "Use a role instead of keys",
 ] as const;
 const POLICY = "backups";
+/** It spares the dump, because MinIO, unlike AWS, would also demand the header on each part of an upload. */
 const DENY_UNENCRYPTED = {
   Effect: "Deny",
   Action: "s3:PutObject",
-  Resource: "arn:aws:s3:::*",
+  Resource: ["_probe.age", ...Object.values(FILES)].filter((file) => file !== FILES.dump)
+    .map((file) => `arn:aws:s3:::*/${file}`),
   Condition: { Null: { "s3:x-amz-server-side-encryption": "true" } },
 };
 

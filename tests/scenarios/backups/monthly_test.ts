@@ -2,7 +2,8 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { copy } from "../../../src/plugin/commands/copy.ts";
 import { status } from "../../../src/plugin/commands/status.ts";
-import { HOUR } from "../../support/fleet.ts";
+import { MINUTE } from "../../support/fleet.ts";
+import { longTest } from "../../support/long.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { backupsIn } from "../../support/points.ts";
 import { withLossRig } from "../recovery/loss_rig.ts";
@@ -14,20 +15,23 @@ const dateOf = (id: string) => id.replace(/(....)(..)(..).*/, "$1-$2-$3");
 const dates = (rig: BackupRig) => rig.stored().map(dateOf);
 const monthly = (rig: BackupRig) =>
   backupsIn(rig.status())!.filter((each) => each.monthly).map(({ id }) => id);
-/** The clock starts on January 1, 2026. */
+/** The clock starts on October 9, 2025. */
 const skipTo = (rig: BackupRig, date: string) => rig.skip(Date.parse(date) - rig.world.clock.now());
 
-async function purge({ edit, world }: BackupRig): Promise<void> {
+async function purge({ edit, world, transfers }: BackupRig): Promise<void> {
+  // The data that a restore has replaced would delay the purge.
+  transfers.age(30 * DAY);
   edit({ recoveryWindow: "0s" });
-  await world.run(5_000);
+  await world.run(2 * SWEEP);
   await world.delete("orders");
   await world.run(SWEEP);
 }
 
-Deno.test("430 eventful days leave the right backup of each month", () =>
+longTest("430 eventful days leave the right backup of each month", () =>
   withLossRig(async (rig) => {
     const { world, jobs } = rig;
     rig.configure(YEAR);
+    await skipTo(rig, "2026-01-01");
     await rig.backedUp();
     const promised = new Map<string, string>();
     const breakDumps = () => jobs.fate = () => ["unloadable", 0];
@@ -52,7 +56,7 @@ Deno.test("430 eventful days leave the right backup of each month", () =>
       "2026-10-01": () => rig.ask({ kind: "Backup" }),
       "2026-10-10": () => configure({ ...YEAR, monthlyAfter: undefined }),
       "2026-10-20": () => configure(YEAR),
-      "2026-12-03": () => rig.lose().then(() => rig.recover()),
+      "2026-12-03": () => rig.lose().then(() => rig.recover()).then(() => world.run(SWEEP)),
     };
     for (let day = 1; day <= 430; day++) {
       const date = new Date(Date.UTC(2026, 0, 1 + day)).toISOString().slice(0, 10);
@@ -93,17 +97,39 @@ Deno.test("430 eventful days leave the right backup of each month", () =>
     assertEquals(rig.bucket.objects.size, 0);
   }));
 
+backupTest(
+  "a month's backup is promised once it is verified, and then outlasts None and a purge",
+  YEAR,
+  async (rig) => {
+    const promised = (date: string) =>
+      backupsIn(rig.status())!.find(({ id }) => dateOf(id) === date)!.expiresAt!.slice(0, 10);
+    const oldest = await rig.backedUp();
+    for (const date of ["2025-10-31", "2025-11-01", "2025-11-02"]) await skipTo(rig, date);
+    assertEquals(promised("2025-11-01"), "2025-11-15");
+    for (const date of ["2025-11-09", "2025-11-10"]) await skipTo(rig, date);
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${oldest}` }), "Complete");
+    rig.edit({ backupPolicy: "None" });
+    await skipTo(rig, "2025-11-30");
+    assertEquals([dates(rig), promised("2025-11-09")], [["2025-10-09", "2025-11-09"], "2026-11-09"]);
+    await purge(rig);
+    await skipTo(rig, "2026-11-08");
+    assertEquals(dates(rig), ["2025-11-09"]);
+    await skipTo(rig, "2026-11-10");
+    assertEquals(rig.bucket.objects.size, 0);
+  },
+);
+
 backupTest("without a verified backup, a month keeps the first that failed no trial", YEAR, async (rig) => {
   rig.jobs.fate = () => ["unloadable", 0];
   rig.create();
   await rig.world.reaches("orders", "BackedUp", "False/TrialFailed", SWEEP, 1_000);
   rig.configure({ verifyInterval: "0s" });
   await rig.ask({ kind: "Backup" });
-  for (const date of ["2026-01-02", "2026-01-03", "2026-03-01"]) await skipTo(rig, date);
-  assertEquals(dates(rig), ["2026-01-02", "2026-03-01"]);
+  for (const date of ["2025-10-10", "2025-10-11", "2026-03-01"]) await skipTo(rig, date);
+  assertEquals(dates(rig), ["2025-10-10", "2026-03-01"]);
 });
 
-for (const [days, left] of [[29, 0], [30, 1]] as const) {
+for (const [days, left] of [[29, 0], [30, 2]] as const) {
   backupTest(
     `a database that is purged after ${days} days leaves ${left} monthly backups`,
     YEAR,
@@ -120,6 +146,7 @@ for (const [days, left] of [[29, 0], [30, 1]] as const) {
 
 Deno.test("a database that is purged soon after its recovery in a new cluster keeps its monthly backup", () =>
   withLossRig(async (rig) => {
+    rig.configure(YEAR);
     await rig.backedUp();
     await rig.skip(40 * DAY);
     rig.loseAll();
@@ -129,13 +156,14 @@ Deno.test("a database that is purged soon after its recovery in a new cluster ke
     await rig.world.run(SWEEP);
     await purge(rig);
     await rig.skip(15 * DAY);
-    assertEquals(dates(rig), ["2026-01-01", "2026-02-10", "2026-02-10"]);
+    assertEquals(dates(rig), ["2025-10-09", "2025-11-18", "2025-11-18"]);
   }));
 
-backupTest("hourly backups do not hide the monthly ones", { ...YEAR, interval: "1h" }, async (rig) => {
+backupTest("frequent backups do not hide the monthly ones", { ...YEAR, interval: "1m" }, async (rig) => {
   const oldest = await rig.backedUp();
   await skipTo(rig, "2026-02-01");
-  for (let hour = 0; hour < 65; hour++) await rig.skip(HOUR);
+  await rig.world.run(55.5 * MINUTE);
+  assert(rig.stored().length > rig.listed().length);
   assertEquals([monthly(rig), rig.listed().at(-1)], [rig.stored().slice(0, 2), rig.stored().at(-1)]);
   assertStringIncludes(await runPlugin(rig.world, status, "orders"), oldest);
   await runPlugin(rig.world, copy, `orders opened --from=backup/${oldest}`);
