@@ -73,8 +73,6 @@ export function hasPassed(time: string, now: number): boolean {
 export interface Retention extends MonthlyRetention {
   /** The database, if it is known to exist. */
   readonly database: Database | undefined;
-  /** Whether the tenant still has the database, and wants it backed up. */
-  readonly keepsLast: boolean;
 }
 
 /** Returns when each of one tenant's backups of one database expires, in milliseconds since the epoch. */

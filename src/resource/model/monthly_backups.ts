@@ -19,6 +19,8 @@ export interface MonthlyRetention {
   /** In milliseconds since the epoch. */
   readonly now: number;
   readonly settings: BackupSettings;
+  /** Whether the tenant still has the database, and wants it backed up. */
+  readonly keepsLast: boolean;
   /** If the database was purged, its series that have an end marker. */
   readonly ended: readonly SeriesContents[];
 }
@@ -31,12 +33,12 @@ export function monthlyBackups(
   backups: readonly Backup[],
   retention: MonthlyRetention,
 ): Map<Backup, MonthlyChoice> {
-  const { now, settings, ended } = retention;
+  const { now, settings, keepsLast, ended } = retention;
   if (settings.monthlyAfterMs === undefined || wasShortLived(retention)) return new Map();
   const oldestFirst = backups.toSorted(newestFirst).reverse();
   const getsTrials = settings.verifyIntervalMs > 0 && ended.length === 0;
   // Only the newest backup gets a trial, even if it has had one.
-  const nextTried = getsTrials
+  const nextTried = getsTrials && keepsLast
     ? oldestFirst.findLast(({ dataTime }) => Date.parse(dataTime) <= now)
     : undefined;
   const months = Map.groupBy(oldestFirst.filter(wasScheduled).filter(hasData), monthAndOwner);
