@@ -81,6 +81,7 @@ function passes(rule: Rule, value: unknown, old: unknown): boolean {
 /** Rewrites the parts of a rule that cel-js does not support. An unchanged value never gets this far. */
 function translate(rule: string): string {
   return rule.replace(STORED, "false").replace(HAS_ON_CALL, "[$1].all(v, has(v.$2))")
+    .replaceAll("oldSelf.value().", "dyn(oldSelf.value()).")
     .replaceAll(".matches(", ".matchesRe2(").replaceAll(".__namespace__", '["namespace"]');
 }
 
