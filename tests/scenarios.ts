@@ -11,6 +11,7 @@ import "./scenarios/backups/failures_test.ts";
 import "./scenarios/backups/fairness_test.ts";
 import "./scenarios/backups/formats_test.ts";
 import "./scenarios/backups/giving_way_test.ts";
+import "./scenarios/backups/monthly_test.ts";
 import "./scenarios/backups/outdated_crd_test.ts";
 import "./scenarios/backups/reading_test.ts";
 import "./scenarios/backups/requests_test.ts";

@@ -171,8 +171,8 @@ backupTest(
   },
 );
 
-backupTest("BackupsReady is never True for a slow bucket that takes no writes", {}, async (rig) => {
-  rig.bucket.fault = "full";
+backupTest("BackupsReady is never True for a slow bucket whose writes fail", {}, async (rig) => {
+  rig.bucket.fault = "losesResponses";
   rig.bucket.latencyMs = 5_000;
   const seen = new Set<string | undefined>();
   for (let second = 0; second < 20; second++) {
