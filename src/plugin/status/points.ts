@@ -38,15 +38,16 @@ export function choiceTable(points: readonly RestorePoint[], now: number): strin
   );
 }
 
-function kindCell({ kind, unready, requested, isOfEarlierDatabase, otherTimeline }: RestorePoint): string {
+function kindCell(
+  { kind, unready, requested, monthly, isOfEarlierDatabase, otherTimeline }: RestorePoint,
+): string {
   const remark = [
     unready,
     otherTimeline && "other timeline",
     isOfEarlierDatabase && "earlier database",
     requested && "requested",
-  ].find(
-    Boolean,
-  );
+    monthly && "monthly",
+  ].find(Boolean);
   return remark ? `${kind} (${remark})` : kind;
 }
 
