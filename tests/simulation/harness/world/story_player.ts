@@ -174,6 +174,12 @@ export class StoryPlayer {
     }
     const [missing] = /(?<=lists the previous cluster )\w+/.exec(output) ?? [];
     if (missing !== undefined && this.regions.copyFolder(missing, bucket!)) return;
+    // A promoted replica has the applications' rows, even if a recovery had replaced it before they failed back.
+    const [, providerId] = /Database "(\S+)" was replaced/.exec(output) ?? [];
+    if (providerId !== undefined) {
+      region.cluster.edit("default", "orders", { providerId });
+      return await region.run();
+    }
     const flag = output.match(/--ignore-cluster=\w+/g)?.find((each) => !flags.has(each));
     if (flag !== undefined) return void flags.add(flag);
     if (output.includes("apply its manifest again")) return await region.apply();
