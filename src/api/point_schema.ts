@@ -33,6 +33,9 @@ const pointSchema = z.object({
     "True for the backup of its month that outlasts the class's monthlyAfter, once no other can replace it.",
   ),
   empty: z.boolean().optional().describe("True for a backup of an empty database. It gets no trial."),
+  otherTimeline: z.boolean().optional().describe(
+    "True for a backup from another branch of the database's history, such as that of a lost cluster that has returned.",
+  ),
   trial: trialKindSchema.optional(),
   verifiedAt: time.optional().describe("When a trial last loaded the backup."),
   trialFailedAt: time.optional().describe("When the backup's last trial found that it cannot be loaded."),

@@ -8,6 +8,7 @@
 import * as z from "zod";
 import { isObject } from "../util/json.ts";
 import { DISMISSAL, END_MARKER, FILES, type Folder } from "./layout.ts";
+import { timelineOf } from "./timeline.ts";
 
 /** The version in each document. Increase it only for a change that an older operator must not ignore. */
 export const FORMAT = 1;
@@ -104,7 +105,14 @@ const endMarkerSchema = z.object({ format, time, tags });
 /** The record of a purge, with the database's last tags. */
 export type EndMarker = z.infer<typeof endMarkerSchema>;
 
-const dismissalSchema = z.object({ format, time, tags, reason: z.enum(["Skipped", "Restored", "Replaced"]) });
+const dismissalSchema = z.object({
+  format,
+  time,
+  tags,
+  reason: z.enum(["Skipped", "Restored", "Replaced"]),
+  /** When the database was restored into a later one with its name. Unlike `reason`, this outlasts the next marker. */
+  restoredAt: time.optional(),
+});
 
 /** The record that the tenant in `tags` does not need a database back. */
 export type Dismissal = z.infer<typeof dismissalSchema>;
@@ -146,6 +154,11 @@ export function hasData({ emptyStreak }: Backup): boolean {
 /** Returns whether the operator took a backup without a request. */
 export function wasScheduled({ request }: Backup): boolean {
   return request === undefined;
+}
+
+/** Orders one database's backups by their timeline and then by their data, latest first. */
+export function latestFirst(a: Backup, b: Backup): number {
+  return timelineOf(b.database).start - timelineOf(a.database).start || newestFirst(a, b);
 }
 
 /** Orders backups by their data, newest first. */

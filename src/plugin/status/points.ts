@@ -38,9 +38,12 @@ export function choiceTable(points: readonly RestorePoint[], now: number): strin
   );
 }
 
-function kindCell({ kind, unready, requested, monthly, isOfEarlierDatabase }: RestorePoint): string {
+function kindCell(
+  { kind, unready, requested, monthly, isOfEarlierDatabase, otherTimeline }: RestorePoint,
+): string {
   const remark = [
     unready,
+    otherTimeline && "other timeline",
     isOfEarlierDatabase && "earlier database",
     requested && "requested",
     monthly && "monthly",
