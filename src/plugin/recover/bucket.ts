@@ -53,18 +53,17 @@ export function missingClusters(
   { ignoredClusters }: Invocation,
   { spec, status, resources }: Survey,
 ): string[] {
-  // If this cluster backs up databases that it has inherited, going back to the old URL would hide their newest data.
+  const listed = spec.recovery?.previousClusters ?? [];
+  const missing = spec.backups === undefined ? listed : status.backups?.missingClusters ?? [];
+  // If this bucket has another listed cluster's backups, or those of inherited databases, the old URL would hide them.
   const hasMovedOn = spec.backups !== undefined &&
     resources.some(({ status }) =>
       status?.internal?.timeline !== undefined && status.restorePoints?.some(({ kind }) => kind === "Backup")
     );
-  const fix = hasMovedOn
-    ? "Copy its folder here. If nobody needs its backups, remove its ID from spec.recovery.previousClusters instead."
+  const fix = hasMovedOn || missing.length < listed.length
+    ? "Copy its folder here, or correct its ID. If nobody needs its backups, remove its ID from spec.recovery.previousClusters instead."
     : "Set spec.backups.url to the URL that the cluster used, check the ID, and repeat the command.";
-  const missing = spec.backups === undefined
-    ? spec.recovery?.previousClusters
-    : status.backups?.missingClusters;
-  return (missing ?? []).filter((id) => !ignoredClusters.includes(id)).flatMap((id) => [
+  return missing.filter((id) => !ignoredClusters.includes(id)).flatMap((id) => [
     spec.backups === undefined
       ? `The class lists the previous cluster ${id}, but has no spec.backups.`
       : `The class lists the previous cluster ${id}, but ${spec.backups.url} has none of its backups.`,

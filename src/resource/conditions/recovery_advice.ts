@@ -23,8 +23,15 @@ import { isObserveOnly } from "../model/spec.ts";
 import { openTransfer } from "../model/transfer.ts";
 import { backupsOf } from "../queries/backups.ts";
 import { awaitsRecovery } from "../queries/loss.ts";
-import { historyOf, latestBackup, type NewestData, newestData } from "../queries/recovery_point.ts";
+import {
+  historyOf,
+  latestBackup,
+  type NewestData,
+  newestData,
+  newestDataOf,
+} from "../queries/recovery_point.ts";
 import { restoreAdvice } from "../queries/restore_points.ts";
+import { lateLostDatabases } from "../queries/skips.ts";
 import { oneLine } from "./condition.ts";
 
 /** Each completes a sentence whose subject is the backup. */
@@ -93,12 +100,22 @@ export function latestBackupStatus(
 ): ExternalDatabaseStatus["latestBackup"] {
   if (isObserveOnly(ctx.object)) return undefined;
   if (backupsOf(ctx) === undefined) return last === undefined ? undefined : ctx.object.status?.latestBackup;
-  const choice = latestBackup(ctx);
+  const choice = doubtAboutLostData(ctx) ?? latestBackup(ctx);
   const means = (point: string | undefined) => point === last ? undefined : { point };
   if (choice.outcome === "chosen") return means(choice.point.name);
   if (choice.outcome === "flawed" && !REFUSED_AS_LATEST.includes(choice.flaw)) return means(choice.name);
   if (choice.outcome === "none" && last === undefined) return undefined;
   return { problem: oneLine(whyNoRecoveryPoint(ctx, choice)!) };
+}
+
+/** Returns why other clusters leave it unclear which data a resource that started empty should get. */
+function doubtAboutLostData(ctx: Context): NewestData | undefined {
+  if (ctx.object.status?.providerId === undefined) return undefined;
+  const keys = lateLostDatabases(ctx).filter(({ isForeign }) => !isForeign).map(({ databaseKey }) =>
+    databaseKey
+  );
+  const choice = keys.length > 0 ? newestDataOf(ctx, keys) : undefined;
+  return choice && ["blocked", "takenOver", "forked"].includes(choice.outcome) ? choice : undefined;
 }
 
 /** Returns a warning if a database that this one has replaced is still being backed up, or was. */
@@ -165,7 +182,9 @@ function doubtAdvice(ctx: Context, doubts: readonly Doubt[]): string {
     (unlistable || noFolder) && "Ask an administrator to check the class's spec.backups and its conditions.",
     used &&
     `Another cluster has backed up, purged or skipped this database, and may have newer data: ${used}. ` +
-      `${listingAdvice(ctx)} If the database has migrated there, recover it there.`,
+      `${
+        listingAdvice(ctx)
+      } If the database has migrated there, or has just come from there, recover it there.`,
   ].filter(Boolean).join(" ");
 }
 

@@ -134,6 +134,21 @@ test("a previous cluster without a folder in a new bucket holds back no recovery
   assertEquals(second.warnings, "");
 });
 
+test(
+  "a new cluster is not sent back to an old bucket for a previous cluster's folder",
+  async (first, regions) => {
+    const second = await failOver(first, regions);
+    second.configure({ bucket: "new" });
+    await second.run();
+    await second.backUp(3);
+    second.halt();
+    const third = await start(regions, "third", { bucket: "new", previousClusters: ["first", "second"] });
+    assertNotMatch(await run(third, RECOVER, 1), /spec.backups.url/);
+    regions.copyFolder("first", "new");
+    await run(third, RECOVER, 0, [1, 2, 3]);
+  },
+);
+
 test("nothing is chosen from a bucket that lacks the last backup", async (first, regions) => {
   first.configure({ bucket: "new" });
   await first.run();
@@ -176,6 +191,14 @@ test("a database that has migrated to a lost cluster returns once that is listed
   first.configure({ previousClusters: ["green"] });
   await first.apply();
   await run(first, RECOVER, 0, [1, 2]);
+});
+
+test("with a late bucket, backup/latest does not hide a takeover", async (first, regions) => {
+  await migrateAndLose(first, regions);
+  const third = await start(regions, "third", { bucket: undefined, previousClusters: ["first"] });
+  third.configure({ bucket: "main" });
+  await run(third, RECOVER, 1, []);
+  assertStringIncludes(await run(third, LATEST, 1, []), '"green"');
 });
 
 for (const answer of ["restored", "skipped"]) {
