@@ -948,7 +948,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [RECOVER, "survives polls"],
   },
   "a recovery loses the grants of a missing role": {
-    file: "src/providers/postgres/recovery/roles.ts",
+    file: "src/providers/postgres/move/needed_roles.ts",
     edit: ["!waived.includes(name)", "false"],
     test: ["tests/e2e/recovery/choices_test.ts", "bad day"],
   },

@@ -5,7 +5,7 @@
  */
 import { TRANSFER_LIMITS } from "../../../api/transfer_schema.ts";
 import { askToRun } from "../../sql/servers.ts";
-import { administratorsRoles, asciiIdentifier, EXISTING } from "../recovery/roles.ts";
+import { administratorsRoles, asciiIdentifier, EXISTING } from "./needed_roles.ts";
 import { RECORDS } from "../statements.ts";
 import type { Step } from "../transfer/step.ts";
 import { IS_CREATED } from "../usernames.ts";

@@ -15,7 +15,7 @@ import { hasRecord, sizeOf, Step, type Steps } from "../transfer/step.ts";
 import { blueprintFor } from "./blueprint.ts";
 import { checkRefill, commitRefill, prepareRefill, readRefillable } from "./refill.ts";
 import { preventReopening } from "./reopening.ts";
-import { requireRoles, withLostLogins } from "./roles.ts";
+import { requireRoles, withLostLogins } from "../move/needed_roles.ts";
 
 /** Returns the target that rebuilds a lost database. */
 export function recoveryTarget(

@@ -1,6 +1,6 @@
 /**
- * Stops a recovery before it loses the grants to an administrator's role that the new server lacks, and names the
- * logins that lose their access.
+ * Stops a recovery, or the move of an import, before it loses the grants to an administrator's role that the new server
+ * lacks. Also names the logins that lose their access.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import { printable } from "../../classify.ts";
 import { askToRun } from "../../sql/servers.ts";
 import { listed } from "../dump/fidelity.ts";
 import { IS_TENANTS_OWN } from "../dump/sharing.ts";
-import type { Blueprint } from "../move/source.ts";
+import type { Blueprint } from "./source.ts";
 import { identifier } from "../statements.ts";
 import { cannotRestore } from "../transfer/checks.ts";
 import type { Step } from "../transfer/step.ts";
