@@ -50,7 +50,7 @@ function onEachSample(name: string, test: (sample: Sample) => void | Promise<voi
 
 async function readCatalog({ bucket, ageIdentity, clusterId }: Sample): Promise<Catalog> {
   const url = pathToFileURL(bucket).href;
-  const opened = await openEncryptedBucket(url, { ageIdentity }, systemClock, () => undefined);
+  const opened = await openEncryptedBucket(url, { ageIdentity }, undefined, systemClock, () => undefined);
   const catalog = new Catalog(opened, clusterId, []);
   await catalog.listTrusted(ANY_LIST, signal);
   await catalog.readSeries(catalog.all, "all", signal);

@@ -5,7 +5,7 @@
  */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
-import { TAG } from "../../src/api/constants.ts";
+import { MAX_CONDITION_MESSAGE, TAG } from "../../src/api/constants.ts";
 import { printable } from "../../src/providers/classify.ts";
 import { MAX_ADVICE } from "../../src/providers/postgres/errors.ts";
 import { eachPage } from "../../src/providers/paging.ts";
@@ -43,7 +43,9 @@ export function createRequest(change: Partial<CreateRequest> = {}): CreateReques
 export async function failure(call: Promise<unknown>): Promise<ProviderError> {
   const error = await assertRejects(() => call, ProviderError);
   assert(error.message !== "");
-  assertEquals(printable(error.message, MAX_ADVICE), error.message);
+  // Only the SQL for an import's owner role is longer.
+  const max = error.code === "UnsafeLogin" ? MAX_CONDITION_MESSAGE : MAX_ADVICE;
+  assertEquals(printable(error.message, max), error.message);
   return error;
 }
 

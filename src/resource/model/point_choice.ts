@@ -61,7 +61,7 @@ export interface History {
   readonly own?: Timeline | undefined;
   /** The last backup of that timeline that the resource's status has seen. */
   readonly lastBackup?: Pick<Point, "name" | "time"> | undefined;
-  /** The last backup of each earlier database that was restored into this one, and has gone on since. */
+  /** The last backup of each other database of this name that has gone on beside this one. */
   readonly revived?: readonly Point[];
   readonly unlisted?: readonly UnlistedEvidence[];
   /** The folders that may be a cluster's, and cannot be listed. */

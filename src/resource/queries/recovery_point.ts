@@ -92,9 +92,10 @@ export function historyOf(ctx: Context, keys: readonly string[] = keysOf(ctx)): 
     return [...movedPoints(ctx, key), ...backupsIn(seriesOf(key))].filter(({ time }) => time <= until);
   }).sort((a, b) => b.time - a.time);
   const revived = databasesIn(backups?.unended ?? []).flatMap(({ databaseKey, series }) => {
-    const restoredAt = restoreTimeIn(seriesOf(databaseKey).filter(isTrusted));
-    if (databaseKey === keys[0] || restoredAt === undefined) return [];
-    return backupsIn(series).find(({ time }) => time > restoredAt) ?? [];
+    if (databaseKey === keys[0]) return [];
+    const firstBackup = keys.includes(databaseKey) ? backupsIn(seriesOf(keys[0]!)).at(-1) : undefined;
+    const since = restoreTimeIn(seriesOf(databaseKey).filter(isTrusted)) ?? firstBackup?.time ?? Infinity;
+    return backupsIn(series).find(({ time }) => time > since) ?? [];
   });
   return {
     now: wallNow,

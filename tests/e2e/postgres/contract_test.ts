@@ -47,10 +47,10 @@ async function setUp(major: PostgresMajor): Promise<ContractFixture> {
     logsIn: ({ access }, password) => logsIn(server, access!.username, password),
     mutations: () => proxy.requests.filter((text) => MUTATES.test(text)).length,
     stall: () => {
-      // A mutating call locks the database, reads, and then writes. Let those reads through, so that the call
-      // hangs at its first write.
+      // A mutating call sets up its session, locks the database, reads, and then writes. Let those reads
+      // through, so that the call hangs at its first write.
       proxy.stall = (text, before) =>
-        !LOCKS.test(text) &&
+        !LOCKS.test(text) && !text.startsWith("SET default_transaction_read_only") &&
         (MUTATES.test(text) || !/^SELECT pg_try/.test(before.findLast(locksOrMutates) ?? ""));
     },
     onSend: (fn) => {

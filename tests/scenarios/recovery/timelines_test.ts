@@ -240,6 +240,20 @@ test("a restore into a database that started empty branches the history too", as
   await run(third, `${RECOVER} --ignore-cluster=second`, 0, [1, 3]);
 });
 
+test(
+  "two lost databases of one name that were in use at the same time are a fork",
+  async (first, regions) => {
+    const second = await start(regions, "second", { bucket: undefined });
+    second.configure({ bucket: "main" });
+    await second.run();
+    await second.backUp(2);
+    await first.backUp(3);
+    const third = await start(regions, "third", { previousClusters: ["first", "second"] });
+    const ends = restoresIn(await run(third, RECOVER, 1));
+    await run(third, ends[1]!, 0, [2]);
+  },
+);
+
 test("only a person chooses a backup that is dated in the future", async (first) => {
   await first.backUpMisdated(2);
   await run(first, LATEST, 1, [1, 2]);

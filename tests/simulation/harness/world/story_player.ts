@@ -19,6 +19,8 @@ export class StoryPlayer {
   #active: Region;
   /** The clusters that were ever lost, or that the applications have left by failing back. */
   readonly #lost = new Set<Region>();
+  /** The clusters in which the administrator has chosen an end of a fork. */
+  readonly #hasChosen = new Set<Region>();
   #rows = 0;
 
   constructor(
@@ -195,7 +197,9 @@ export class StoryPlayer {
       : undefined;
     const command = known ?? commands[0] ?? named;
     // After failing back, the database in use is not replaced with the one that the applications have left.
-    const isInUse = region === this.#active && region.rows !== undefined;
+    // Nor is the end that was chosen at a fork replaced with the rejected one.
+    const isInUse = (region === this.#active || this.#hasChosen.has(region)) && region.rows !== undefined;
+    if (known !== undefined) this.#hasChosen.add(region);
     if (command !== undefined && !isInUse) return void await region.edb(command);
     const [, ids] = /"kubectl annotate edb orders [^"]*=([^"]+)"/.exec(output) ?? [];
     // A database that already has the rows needs no earlier one.
