@@ -5,7 +5,16 @@ import { ALTERNATE, READER, WRITER } from "../../support/logins.ts";
 import { CALL, failure, waitFor } from "../../support/provider_calls.ts";
 import { newCopy } from "../postgres/copies.ts";
 import { newImport } from "../postgres/restores.ts";
-import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "../postgres/support.ts";
+import {
+  leftovers,
+  newServer,
+  OPERATOR,
+  providerOn,
+  requestFor,
+  sql,
+  STORE,
+  TRANSFER_MAJORS,
+} from "../postgres/support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
 import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
 import { findings, fixIn } from "../support/managed.ts";
@@ -165,7 +174,7 @@ withLive(
     }
     await db.source.close(CALL);
   },
-  [15, 18],
+  TRANSFER_MAJORS,
 );
 
 withLive("a backup uses zstd if its client programs have that", async (db, server) => {
@@ -214,7 +223,7 @@ withLive("a trial finds a dump that cannot be loaded, and gives the cure", async
   assertEquals(code, BAD_DATA, message);
   await db.sql(advice(message).replace("name", "ok"));
   assertEquals((await db.verify(await db.backUp())).code, 0);
-}, [15, 18]);
+}, TRANSFER_MAJORS);
 
 withLive("a schema trial writes no rows, but reads the whole dump", async (db, server) => {
   const reader = await db.addLogin(READER);
@@ -233,7 +242,7 @@ withLive("a schema trial writes no rows, but reads the whole dump", async (db, s
   );
   assertEquals((await cut()).code, PEER_FAILED);
   await db.schemaTrial.discard(CALL);
-}, [15, 18]);
+}, TRANSFER_MAJORS);
 
 withLive("a backup is empty only if it has nothing but extensions", async (db, server) => {
   const isEmpty = async (meanwhile?: () => Promise<unknown>) => {
@@ -333,7 +342,7 @@ withLive("the program ends with its streamer, and loads only a complete stream",
     const { code, message } = await db.verify(backup, streamer);
     assertEquals(code, PEER_FAILED, `${streamer}: ${message}`);
   }
-}, [15, 18]);
+}, TRANSFER_MAJORS);
 
 withLive("a trial that is interrupted does not blame the backup, and leaves nothing", async (db, server) => {
   await db.sql(GATE);
@@ -468,7 +477,7 @@ withLive(
     }]);
     await assertRefused(sql(server, "SELECT lo_get(77)", reader), "no privilege");
   },
-  [15, 18],
+  TRANSFER_MAJORS,
 );
 
 withLive(

@@ -92,10 +92,10 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     await ns.ready(name);
   }
   /** Retries an import that is open to all tenants on PostgreSQL, and runs the fix for that. */
-  async function complete(name: string, database = name) {
+  async function complete(name: string) {
     if (isPostgres) {
       await ns.annotate(name, ANNOTATION.reconcile, crypto.randomUUID());
-      await admin(fixIn(await refusal(name, "ImportIncomplete")).join("; "), database);
+      await admin(fixIn(await refusal(name, "ImportIncomplete")).join("; "), name);
     }
     await retry(name);
   }
@@ -174,7 +174,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
       await run(/kubectl .*/.exec(messageOf(refused, "Synced"))![0]);
       // The MySQL operator's own grant covers the prefix db_.
       if (isPostgres || name === "app") await admin(fixIn(await refusal(name, "CreateFailed")).join("; "));
-      await complete(name, providerId);
+      await retry(name);
       await query(await uriOf(name), "INSERT INTO t VALUES (1)");
     }
     assertEquals((await ns.kubectl("get secrets -o name")).match(/.*archive.*/g), null);
@@ -237,10 +237,10 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
         await admin("CREATE EXTENSION citext; CREATE TABLE audit (id serial)", "shared");
         await grant(ns, "shared", "bossed");
         await apply("shared", { providerId: "shared", extensions: ["citext"] });
-        await admin(fixIn(await refusal("shared", "CreateFailed")).join("; "));
-        await complete("shared");
+        await admin(fixIn(await refusal("shared", "CreateFailed")).join("; "), "shared");
+        await retry("shared");
         assertEquals(await admin("SELECT 1 WHERE pg_has_role('edb_operator', 'admin', 'MEMBER')"), []);
-        const events = await ns.events("shared", "ImportIncomplete");
+        const events = await ns.events("shared", "Available");
         assert(!events.some(({ reason }) => reason === "DriftReported"));
         await query(await uriOf("shared"), "INSERT INTO audit DEFAULT VALUES");
       },
@@ -259,8 +259,8 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
           await admin("SELECT FROM externaldatabase.records WHERE database = 'bossed'", "externaldatabase"),
           [],
         );
-        await admin(fix.join("; "));
-        await complete("bossed");
+        await admin(fix.join("; "), "bossed");
+        await retry("bossed");
         await query(await uriOf("bossed"), "CREATE TABLE t ()");
       },
     );

@@ -114,6 +114,9 @@ export async function withStore(server: PostgresServer): Promise<PostgresServer>
 /** The oldest and newest supported versions. Only the long run repeats version-independent tests on both. */
 export const MAJORS = LONG ? [14, 18] as const : [18] as const;
 
+/** Like {@linkcode MAJORS}, for tests that need the server's client programs. */
+export const TRANSFER_MAJORS = LONG ? [15, 18] as const : [18] as const;
+
 /** Returns a create request for the server's version. */
 export function requestFor(server: PostgresServer, change: Partial<CreateRequest> = {}): CreateRequest {
   return createRequest({ version: String(server.major), ...change });

@@ -6,7 +6,7 @@ import { CALL } from "../../support/provider_calls.ts";
 import { advisedSql, undoingSql } from "../move/rig.ts";
 import { newMove } from "../postgres/moves.ts";
 import { restoring } from "../postgres/restores.ts";
-import { newServer, OPERATOR, providerOn, sql, withStore } from "../postgres/support.ts";
+import { newServer, OPERATOR, providerOn, sql, TRANSFER_MAJORS, withStore } from "../postgres/support.ts";
 import { hold, newTenant, outcome, PASSWORD } from "../postgres/tenants.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 
@@ -106,7 +106,7 @@ async function setUp(
   };
 }
 
-for (const major of [15, 18] as const) {
+for (const major of TRANSFER_MAJORS) {
   Deno.test(`PostgreSQL ${major}: one statement lets a database move`, async (t) => {
     await using from = await withStore(await newServer(major));
     await using to = await withStore(await newServer(18));

@@ -21,6 +21,7 @@ import {
   sharedServer,
   sql,
   STORE,
+  TRANSFER_MAJORS,
 } from "../postgres/support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
 
@@ -547,7 +548,7 @@ withLive("another tenant's settings neither block a restore nor survive it", asy
   await db.restore(copy);
   const settings = "SELECT FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase";
   assertEquals(await db.sql(`${settings} WHERE datname = current_database()`), []);
-}, [15, 18]);
+}, TRANSFER_MAJORS);
 
 withLive("a limited user's long setting does not block a restore", async (db, server) => {
   const copy = await db.copy();
@@ -566,7 +567,7 @@ withLive("a tenant's lock on the database does not block a swap", async (db, ser
     await db.restore(copy);
     assertEquals(await db.rows(), [1]);
   }
-}, [15, 18]);
+}, TRANSFER_MAJORS);
 
 withLive("a swap does not give users back what the owner has revoked since", async (db, server) => {
   await db.sql(`CREATE TABLE "se'cret" (open int, hidden int); CREATE SCHEMA hr; CREATE TABLE hr.pay ()`);
@@ -587,7 +588,7 @@ withLive("a swap does not give users back what the owner has revoked since", asy
   await db.undo();
   assertEquals(await reads(), ["ok", DENIED, DENIED, "ok"]);
   assertEquals([await outcome(server, writer, "DELETE FROM t"), await db.rows(writer)], [DENIED, [1]]);
-}, [15, 18]);
+}, TRANSFER_MAJORS);
 
 withLive("a check names the grants that would come back, and not a user's own tables", async (db, server) => {
   await db.addLogin(READER);
