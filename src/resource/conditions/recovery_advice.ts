@@ -123,9 +123,8 @@ export function olderTimelineNotices(ctx: Context): string[] {
   const { own, points, unlisted = [] } = historyOf(ctx);
   const backups: Evidence[] = [...points, ...unlisted.filter(({ kind }) => kind !== "marker")];
   return (own === undefined ? [] : wentOnAfter(own, backups)).slice(0, 1).map(({ cluster, time }) =>
-    `Cluster ${quote(cluster)} has gone on backing up the database that this one replaced, last at ${
-      rfc3339(time)
-    }. ` +
+    `Cluster ${quote(cluster)} has gone on backing up the database that this one replaced, ` +
+    `last at ${rfc3339(time)}. ` +
     "Rows that applications wrote there are only in its backups."
   );
 }
@@ -145,12 +144,10 @@ export function whyNoRecoveryPoint(ctx: Context, newest: NewestData | undefined)
     case "flawed":
       return flawAdvice(object, newest);
     case "takenOver":
-      return `Another cluster has taken this database over, and has its newest data: ${
-        withTimes(newest.by)
-      }. ` +
-        `Recover it there. ${listingAdvice(ctx)} Only after a rehearsal, name an older point. ${
-          listAdvice(object)
-        }`;
+      return "Another cluster has taken this database over, " +
+        `and has its newest data: ${withTimes(newest.by)}. ` +
+        `Recover it there. ${listingAdvice(ctx)} ` +
+        `Only after a rehearsal, name an older point. ${listAdvice(object)}`;
     case "forked":
       return [
         "Its history has forked. Choose the end that the applications last used.",

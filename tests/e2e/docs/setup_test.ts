@@ -173,7 +173,9 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
       const refused = await ns.waitFor(name, (each) => messageOf(each, "Synced").includes("kubectl"));
       await run(/kubectl .*/.exec(messageOf(refused, "Synced"))![0]);
       // The MySQL operator's own grant covers the prefix db_.
-      if (isPostgres || name === "app") await admin(fixIn(await refusal(name, "CreateFailed")).join("; "));
+      if (isPostgres || name === "app") {
+        await admin(fixIn(await refusal(name, "CreateFailed")).join("; "), providerId);
+      }
       await retry(name);
       await query(await uriOf(name), "INSERT INTO t VALUES (1)");
     }

@@ -60,9 +60,8 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
   const hasDefaults = givers.some((role) => role.hasDefaultPrivileges);
   return {
     sentences: [
-      `The Secret's login cannot alter the objects of ${
-        named(givers)
-      }. The loop gives their schemas, tables, ` +
+      `The Secret's login cannot alter the objects of ${named(givers)}. ` +
+      `The loop gives their schemas, tables, ` +
       `types and routines to ${owner}, keeps the grants on those, and adds the resource's users. ` +
       "It shares their large objects, and briefly locks the tables.",
       givers.some((role) => role.hasPolicies) &&
@@ -77,9 +76,8 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
         'IN SCHEMA ' || nullif(defaclnamespace, 0)::regnamespace, privilege_type,
         '{"r":"TABLES","S":"SEQUENCES","f":"ROUTINES","T":"TYPES","n":"SCHEMAS","L":"LARGE OBJECTS"}'::json ->> defaclobjtype::text,
         coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
-        FROM pg_default_acl, aclexplode(defaclacl) WHERE defaclrole IN ${
-        among(givers)
-      } AND grantee <> defaclrole`,
+        FROM pg_default_acl, aclexplode(defaclacl)
+        WHERE defaclrole IN ${among(givers)} AND grantee <> defaclrole`,
     ],
   };
 }
@@ -90,10 +88,9 @@ function shareLaterObjects(survey: Survey, members: readonly Holder[], owner: st
     sentences: [
       `Default privileges let ${owner} use the later objects of ${named(members)}.`,
       acting.length > 0 &&
-      `SET role makes new sessions of ${
-          named(acting)
-        } in this database act as ${owner}, so that it owns their ` +
-        "new tables and is their current_user. Run later migrations in new sessions, and CREATE DATABASE from another database.",
+      `SET role makes new sessions of ${named(acting)} in this database act as ${owner}, ` +
+        "so that it owns their new tables and is their current_user. " +
+        "Run later migrations in new sessions, and CREATE DATABASE from another database.",
     ],
     statements: acting.map(({ name }) =>
       `ALTER ROLE ${name} IN DATABASE ${survey.database} SET role = ${owner}`
@@ -116,9 +113,8 @@ export function membership(
   return {
     sentences: [
       members.length > 0 &&
-      `GRANT gives ${
-        named(members)
-      } all rights of ${owner}, so first confirm that each is the application's role.`,
+      `GRANT gives ${named(members)} all rights of ${owner}, ` +
+        "so first confirm that each is the application's role.",
       altered.length > 0 &&
       `INHERIT lets ${named(altered)} use the rights of all their roles without SET ROLE.`,
     ],
@@ -133,19 +129,17 @@ function shareTables(guests: readonly Holder[], owner: string): Remedy {
   const { SCHEMAS, TABLES, SEQUENCES } = RIGHTS.ReadWrite;
   return {
     sentences: [
-      `These roles own tables, but may not be the application's: ${
-        named(guests)
-      }. They keep those and gain ` +
-      `nothing. The loop lets ${owner} read and write their present and future tables. ` +
+      `These roles own tables, but may not be the application's: ${named(guests)}. ` +
+      "They keep those and gain nothing. " +
+      `The loop lets ${owner} read and write their present and future tables. ` +
       `If the Secret's login must alter them too, grant ${owner} to that role afterward.`,
     ],
     queries: [
       `SELECT unnest(ARRAY['GRANT USAGE ON SCHEMA ' || relnamespace::regnamespace,
         CASE relkind WHEN 'S' THEN 'GRANT ${SEQUENCES} ON ' ELSE 'GRANT ${TABLES} ON ' END || oid::regclass])
         || ${literal(` TO ${owner}`)}
-      FROM pg_class WHERE relowner IN ${
-        among(guests)
-      } AND relkind IN ('r', 'p', 'S') AND relpersistence <> 't'`,
+      FROM pg_class WHERE relowner IN ${among(guests)}
+        AND relkind IN ('r', 'p', 'S') AND relpersistence <> 't'`,
       grantLater(guests, owner, { SCHEMAS, TABLES, SEQUENCES }),
     ],
   };
@@ -171,9 +165,8 @@ export function keptObjects({ holders, strangers }: Survey, owner: string): Reme
       `These objects keep their owners: ${named(kept)}. Review each SECURITY DEFINER routine, ` +
         "because the Secret's login can change what it runs, and so gain its owner's rights, even a superuser's.",
       strangers.length > 0 &&
-      `The application could run the functions or views of ${
-        named(strangers)
-      }. Drop any that you do not trust.`,
+      `The application could run the functions or views of ${named(strangers)}. ` +
+        "Drop any that you do not trust.",
     ],
   };
 }
