@@ -104,13 +104,15 @@ export function ownedAmong(
 
 /**
  * Returns the IDs of the other databases that carry the resource's tags. Omits databases that the resource
- * used earlier and then retained or replaced, and the one that a move is filling.
+ * used earlier and then retained or replaced, and the other side of a move.
  */
 export function clonesOf(id: string, tagged: readonly Database[]): readonly string[] {
   return tagged
     .filter((d) => d.id !== id && d.state !== "Deleting" && !(isRetained(d) && isOriginal(d)))
     .filter((d) => d.copy === undefined || !isSameDatabase(d.id, id))
     .filter((d) => !d.copy?.move?.isRecovery && d.copy?.move?.from !== id)
+    // A poll can read the old server before a move's switch, and the new one after it.
+    .filter((d) => d.transfers?.move?.to !== id)
     .map((d) => d.id).sort().slice(0, MAX_REPORTED_COPIES);
 }
 
