@@ -68,7 +68,7 @@ export function expiryOf(
   ];
   if (database === undefined) {
     return {
-      // This cluster's series do not tell the age of a database that has also lived in another.
+      // A database with backups in another cluster's folder may be older than it looks here, so it is no preview.
       backups: expired(ended.flatMap(ownIn), false, hasBackupsElsewhere ? [] : ended),
       leftovers: ended.flatMap(({ incomplete }) => incomplete),
       markers: markers.filter(({ series }) =>

@@ -11,7 +11,10 @@ import { type Backup, hasData, isVerified, newestFirst, wasScheduled } from "../
 import type { SeriesContents } from "../../backups/series.ts";
 
 const DAY_MS = 86_400_000;
-/** It must not depend on `monthlyAfter`, or a longer value would erase the backups of purged databases. */
+/**
+ * A database that is purged within this time of its first backup keeps no monthly one. If this followed
+ * `monthlyAfter`, raising that field would erase the backups of purged databases.
+ */
 const SHORT_LIFE_MS = 30 * DAY_MS;
 
 /** What decides which backups are monthly. */

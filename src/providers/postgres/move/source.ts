@@ -89,7 +89,10 @@ export function moveSource({ change }: Steps, transfer: TransferRef): Source<Blu
   };
 }
 
-/** Checks that the database can move, and describes it. In a `check`, an import's target reports its other writers. */
+/**
+ * Checks that the database can move, and describes it. With `check`, an import's other writers cause no error here.
+ * The result has the advice for them, so that one refusal can give the SQL for both servers.
+ */
 async function describe({ server, session }: Step, found: Recorded, use?: "check"): Promise<Blueprint> {
   if (!found.exists) throw cannotMove("The database is missing. See the resource's conditions.");
   await requireSwappable(session, found);

@@ -34,7 +34,7 @@ export interface Holder {
   readonly inherits: boolean;
 }
 
-/** What the advice depends on. The names are quoted for SQL. */
+/** Who owns an imported database and its objects, and whether it is open to all. The names are quoted for SQL. */
 export interface Survey extends Readonly<Record<"database" | "operator" | "owner", string>> {
   readonly major: number;
   /** Whether every role can connect. */
