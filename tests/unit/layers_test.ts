@@ -97,6 +97,24 @@ Deno.test("the core names no provider, and none of a provider's states or error 
   assertEquals(found, []);
 });
 
+Deno.test("a provider's folder is imported only by the code that chooses between providers", () => {
+  const providerOf = (file: string) => PROVIDERS.find(({ name }) => file.startsWith(`providers/${name}/`));
+  const chooses = /^(cli\/|demo\/|providers\/(index|setting_aliases)\.ts$)/;
+  const wrong = [...imports].filter(([file]) => !chooses.test(file)).flatMap(([file, targets]) =>
+    targets.filter((target) => providerOf(target) !== undefined && providerOf(target) !== providerOf(file))
+      // The simulated cloud serves the API that the provider `http` calls.
+      .filter((target) => providerOf(file)?.name !== "simulated" || target !== "providers/http/protocol.ts")
+      .map((target) => `${file} -> ${target}`)
+  );
+  assertEquals(wrong, []);
+});
+
+Deno.test("only an engine's provider names its character sets", () => {
+  const names = /utf8mb\d|LATIN\d|SQL_ASCII|ISO_8859/;
+  const others = files.filter((file) => !/^providers\/(postgres|mysql)\//.test(file));
+  assertEquals(others.filter((file) => names.test(Deno.readTextFileSync(join(root, file)))), []);
+});
+
 Deno.test("the folders of the PostgreSQL provider import in one direction", () => {
   /** Each rank imports only from later ones. The files beside the folders come first or last. */
   const ranks = [

@@ -7,7 +7,7 @@
  * @module
  */
 import { OPERATOR_NAME } from "../../api/constants.ts";
-import type { AwsKeys } from "../../providers/aws-rds/call.ts";
+import type { AwsKeys } from "../../providers/aws/call.ts";
 import { type Clock, LONG_AGO } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import type { Environment, StreamTask } from "../bucket.ts";

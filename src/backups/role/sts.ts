@@ -8,12 +8,12 @@
  */
 import { Buffer } from "node:buffer";
 import { AssumeRoleWithWebIdentityCommand, STSClient } from "@aws-sdk/client-sts";
-import { type AwsKeys, Call } from "../../providers/aws-rds/call.ts";
-import { asProviderError } from "../../providers/aws-rds/errors.ts";
-import { createHandler } from "../../providers/aws-rds/handler.ts";
-import { SDK_SETTINGS } from "../../providers/aws_sdk.ts";
+import { type AwsKeys, Call } from "../../providers/aws/call.ts";
+import { asProviderError } from "../../providers/aws/errors.ts";
+import { createHandler } from "../../providers/aws/handler.ts";
+import { SDK_SETTINGS } from "../../providers/aws/sdk_settings.ts";
 import { readConfigFile } from "../../providers/files.ts";
-import { InvalidResponseError } from "../../providers/http/response.ts";
+import { InvalidResponseError } from "../../providers/response_body.ts";
 import type { ProviderError } from "../../providers/provider.ts";
 import { createTransport } from "../../providers/transport.ts";
 import type { Clock } from "../../util/clock.ts";

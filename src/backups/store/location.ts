@@ -7,7 +7,7 @@ import { X509Certificate } from "node:crypto";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { ServerSideEncryption } from "../../api/backups.ts";
-import type { AwsKeys } from "../../providers/aws-rds/call.ts";
+import type { AwsKeys } from "../../providers/aws/call.ts";
 
 /** A prefix in an S3 bucket. */
 export interface S3Location {

@@ -5,7 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import { S3Client } from "@aws-sdk/client-s3";
-import { SDK_SETTINGS } from "../../providers/aws_sdk.ts";
+import { SDK_SETTINGS } from "../../providers/aws/sdk_settings.ts";
 import type { Clock } from "../../util/clock.ts";
 import { withDeadline } from "../../util/wait.ts";
 import type { S3Location } from "./location.ts";

@@ -5,12 +5,12 @@
  */
 import { RDSClient } from "@aws-sdk/client-rds";
 import { STSClient } from "@aws-sdk/client-sts";
-import { SDK_SETTINGS } from "../aws_sdk.ts";
+import { SDK_SETTINGS } from "../aws/sdk_settings.ts";
 import { ProviderError } from "../provider.ts";
 import type { Transport } from "../transport.ts";
-import type { AwsKeys, Call } from "./call.ts";
+import type { AwsKeys, Call } from "../aws/call.ts";
 import { CredentialCache, type CredentialOptions } from "./credentials.ts";
-import { createHandler, type OnRequest, type SendOptions } from "./handler.ts";
+import { createHandler, type OnRequest, type SendOptions } from "../aws/handler.ts";
 
 /** Options for {@linkcode AwsClients}. */
 export interface AwsClientsOptions extends CredentialOptions {

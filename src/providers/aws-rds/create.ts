@@ -18,14 +18,14 @@ import {
 } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
 import { type Entropy, newPassword } from "../../util/passwords.ts";
-import { InvalidResponseError } from "../http/response.ts";
+import { InvalidResponseError } from "../response_body.ts";
 import type { CreateRequest, Database, NewSpec } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
-import type { Call } from "./call.ts";
+import type { Call } from "../aws/call.ts";
 import type { AwsClients } from "./clients.ts";
 import { byId, byIdentifier } from "./describe.ts";
 import { engineOf, unsupportedEngineMessage } from "./engines.ts";
-import { codeOf, rejected } from "./errors.ts";
+import { codeOf, rejected } from "../aws/errors.ts";
 import { instanceIdentifier } from "./names.ts";
 import {
   groupName,

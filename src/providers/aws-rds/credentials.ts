@@ -14,8 +14,8 @@ import { messageOf } from "../../util/text.ts";
 import { printable } from "../classify.ts";
 import { readConfigFile } from "../files.ts";
 import { noCredentials, ProviderError } from "../provider.ts";
-import { type AwsKeys, Call } from "./call.ts";
-import { asProviderError } from "./errors.ts";
+import { type AwsKeys, Call } from "../aws/call.ts";
+import { asProviderError } from "../aws/errors.ts";
 import type { RdsParameters } from "./parameters.ts";
 
 /** How long credentials without an expiration are cached. */

@@ -5,7 +5,7 @@
  */
 import { DescribeEventsCommand, type Event } from "@aws-sdk/client-rds";
 import { printable } from "../classify.ts";
-import type { Call } from "./call.ts";
+import type { Call } from "../aws/call.ts";
 import type { AwsClients } from "./clients.ts";
 import { byId } from "./describe.ts";
 

@@ -6,10 +6,10 @@
  */
 import { type DBInstance, DescribeDBInstancesCommand } from "@aws-sdk/client-rds";
 import { printable } from "../classify.ts";
-import { InvalidResponseError } from "../http/response.ts";
+import { InvalidResponseError } from "../response_body.ts";
 import type { Database, DatabasePage, ListOptions, UnreadableDatabase } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
-import type { Call } from "./call.ts";
+import type { Call } from "../aws/call.ts";
 import type { AwsClients } from "./clients.ts";
 import type { RdsParameters } from "./parameters.ts";
 import { databaseOf } from "./record.ts";

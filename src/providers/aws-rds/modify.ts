@@ -5,13 +5,13 @@
  */
 import { type DBInstance, ModifyDBInstanceCommand } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
-import { InvalidResponseError } from "../http/response.ts";
+import { InvalidResponseError } from "../response_body.ts";
 import { type Database, ProviderError, type TagPatch, type UpdateRequest } from "../provider.ts";
-import type { Call } from "./call.ts";
+import type { Call } from "../aws/call.ts";
 import type { AwsClients } from "./clients.ts";
 import { forMutation } from "./describe.ts";
 import { type Modification, parameterDriftOf, parameterInput, SET_AFTER_RESTORE } from "./drift.ts";
-import { rejected } from "./errors.ts";
+import { rejected } from "../aws/errors.ts";
 import type { RdsParameters } from "./parameters.ts";
 import { intentPatch, requestedFields, requestedPatch } from "./pending.ts";
 import { databaseOf } from "./record.ts";

@@ -5,7 +5,7 @@
  */
 import type { DBInstance } from "@aws-sdk/client-rds";
 import { ProviderError } from "../provider.ts";
-import { rejected } from "./errors.ts";
+import { rejected } from "../aws/errors.ts";
 import type { RdsParameters } from "./parameters.ts";
 
 const DAY_MS = 86_400_000;

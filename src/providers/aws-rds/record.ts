@@ -5,7 +5,7 @@
  */
 import type { DBInstance } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
-import { InvalidResponseError } from "../http/response.ts";
+import { InvalidResponseError } from "../response_body.ts";
 import { printable } from "../classify.ts";
 import type { Configuration, Database, Updates } from "../provider.ts";
 import { toState } from "../states.ts";

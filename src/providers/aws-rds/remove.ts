@@ -5,11 +5,11 @@
  */
 import { DeleteDBInstanceCommand } from "@aws-sdk/client-rds";
 import { printable } from "../classify.ts";
-import { InvalidResponseError } from "../http/response.ts";
-import type { Call } from "./call.ts";
+import { InvalidResponseError } from "../response_body.ts";
+import type { Call } from "../aws/call.ts";
 import type { AwsClients } from "./clients.ts";
 import { byId, type DescribedInstance, forMutation } from "./describe.ts";
-import { codeOf, rejected } from "./errors.ts";
+import { codeOf, rejected } from "../aws/errors.ts";
 import { isName } from "./names.ts";
 import type { RdsParameters } from "./parameters.ts";
 import { databaseOf } from "./record.ts";

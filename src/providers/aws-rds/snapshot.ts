@@ -5,11 +5,11 @@
  */
 import { DescribeDBSnapshotsCommand } from "@aws-sdk/client-rds";
 import { printable } from "../classify.ts";
-import { InvalidResponseError } from "../http/response.ts";
+import { InvalidResponseError } from "../response_body.ts";
 import type { Snapshot } from "../provider.ts";
-import type { Call } from "./call.ts";
+import type { Call } from "../aws/call.ts";
 import type { AwsClients } from "./clients.ts";
-import { codeOf } from "./errors.ts";
+import { codeOf } from "../aws/errors.ts";
 import { isDerivedIdentifier } from "./names.ts";
 import { tagsOf, withoutBlanks } from "./tags.ts";
 

@@ -12,9 +12,9 @@ import { TAG } from "../../api/constants.ts";
 import { isReservedTag, tagSyntaxProblem } from "../../api/tags.ts";
 import { checksum } from "../../util/checksum.ts";
 import { printable } from "../classify.ts";
-import { InvalidResponseError } from "../http/response.ts";
+import { InvalidResponseError } from "../response_body.ts";
 import { patched, ProviderError, type TagPatch } from "../provider.ts";
-import type { Call } from "./call.ts";
+import type { Call } from "../aws/call.ts";
 import type { AwsClients } from "./clients.ts";
 
 type Tags = Readonly<Record<string, string>>;

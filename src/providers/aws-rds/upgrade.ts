@@ -4,11 +4,11 @@
  * @module
  */
 import { type DBInstance, DescribeDBEngineVersionsCommand } from "@aws-sdk/client-rds";
-import type { Call } from "./call.ts";
+import type { Call } from "../aws/call.ts";
 import type { AwsClients } from "./clients.ts";
 import type { Modification } from "./drift.ts";
 import { majorOf } from "./engines.ts";
-import { rejected } from "./errors.ts";
+import { rejected } from "../aws/errors.ts";
 import { groupName, type RdsParameters } from "./parameters.ts";
 
 /**

@@ -11,14 +11,13 @@ import type { Clock } from "../../util/clock.ts";
 import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { MASTER_USERNAME } from "../access.ts";
 import { type CallVerb, httpError, lostResponseClass, mutates, printable } from "../classify.ts";
+import { InvalidResponseError, readText } from "../response_body.ts";
 import {
-  InvalidResponseError,
   parseDatabase,
   parseError,
   parseInfo,
   parseJson,
   parsePage,
-  readText,
   type ReportedInfo,
   withDefaults,
 } from "./response.ts";

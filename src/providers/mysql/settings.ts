@@ -5,9 +5,9 @@
  * @module
  */
 import * as z from "zod";
-import { mysqlCharsetName } from "../../api/charsets.ts";
 import type { Settings } from "../../api/settings.ts";
 import { connectionLimit } from "../sql/definition.ts";
+import { mysqlCharsetName } from "./charset_names.ts";
 
 const fullName = z.string().overwrite(mysqlCharsetName);
 const encoding = fullName.regex(/^[a-z][a-z0-9]{1,31}$/, "must be a character set, such as utf8mb4");

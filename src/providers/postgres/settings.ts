@@ -4,9 +4,9 @@
  * @module
  */
 import * as z from "zod";
-import { postgresEncodingName, postgresLocaleName } from "../../api/charsets.ts";
 import type { Settings } from "../../api/settings.ts";
 import { connectionLimit } from "../sql/definition.ts";
+import { postgresEncodingName, postgresLocaleName } from "./locale_names.ts";
 
 /** PostgreSQL's server encodings, except MULE_INTERNAL, to which a UTF-8 client cannot connect. */
 const ENCODING =

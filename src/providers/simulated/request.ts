@@ -7,7 +7,7 @@ import type { Context } from "hono";
 import * as z from "zod";
 import { tryParseJson } from "../../util/json.ts";
 import { invalid } from "../http/protocol.ts";
-import { InvalidResponseError, readText } from "../http/response.ts";
+import { InvalidResponseError, readText } from "../response_body.ts";
 
 /** Maximum size of a request body in bytes. */
 const MAX_BODY = 1_000_000;

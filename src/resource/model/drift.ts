@@ -3,13 +3,13 @@
  *
  * @module
  */
-import { isSameSetting } from "../../api/charsets.ts";
 import { formatBudget, isLimited } from "../../api/connections.ts";
 import { TAG } from "../../api/constants.ts";
 import { originOf, parseOrigin } from "../../api/copy.ts";
 import { isSameEngine, majorVersionParts } from "../../api/engines.ts";
 import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../api/schema.ts";
 import type { Database, UpdateRequest } from "../../providers/provider.ts";
+import { isSameSetting } from "../../providers/setting_aliases.ts";
 import { equal } from "../../util/equal.ts";
 import { quote } from "../../util/text.ts";
 import { planConnections } from "./connections.ts";

@@ -3,9 +3,9 @@
  *
  * @module
  */
-import { isSameSetting } from "../../api/charsets.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../api/schema.ts";
 import { validateSpec } from "../../api/validate.ts";
+import { isSameSetting } from "../../providers/setting_aliases.ts";
 import { equal } from "../../util/equal.ts";
 
 /** Returns the stored spec. Any field can be missing, because an older CRD schema may have accepted it. */

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { InvalidResponseError, readText } from "../http/response.ts";
+import { InvalidResponseError, readText } from "../response_body.ts";
 import { neverConnected, type Transport } from "../transport.ts";
 import type { Call } from "./call.ts";
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { OPERATOR_NAME } from "../api/constants.ts";
+import { OPERATOR_NAME } from "../../api/constants.ts";
 
 /**
  * Turns off the SDK's retries and its implicit configuration. The SDK would otherwise read these settings from the

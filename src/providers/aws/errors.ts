@@ -5,7 +5,7 @@
  */
 import { DeadlineError } from "../../util/wait.ts";
 import { type CallVerb, classifyHttpError, lostResponseClass, printable, retryAfterMs } from "../classify.ts";
-import { InvalidResponseError } from "../http/response.ts";
+import { InvalidResponseError } from "../response_body.ts";
 import { ProviderError, type ProviderErrorClass, TIMED_OUT } from "../provider.ts";
 import { innermostReason, neverConnected } from "../transport.ts";
 import type { Call } from "./call.ts";
@@ -56,7 +56,7 @@ function awsErrorOf(error: unknown): AwsError | undefined {
     : { code: undefined, message: "", status };
 }
 
-/** Returns the error for a request that RDS would refuse, or has refused for a known reason. */
+/** Returns the error for a request that AWS would refuse, or has refused for a known reason. */
 export function rejected(why: string, code: string): ProviderError {
   return new ProviderError("rejected", printable(why, 400), { code });
 }
