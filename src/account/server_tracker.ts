@@ -12,6 +12,7 @@ import type { Services } from "../telemetry/services.ts";
 import { LONG_AGO } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
 import { heldBy } from "./databases/held_databases.ts";
+import type { Inventory } from "./databases/inventory.ts";
 import type { ListResult } from "./polling/poller.ts";
 import type { AccountResources } from "./resources.ts";
 
@@ -26,6 +27,7 @@ export interface ServerListener {
 /** Options for a {@linkcode ServerTracker}. */
 export interface ServerTrackerOptions extends Pick<Services, "clock" | "log"> {
   readonly resources: Pick<AccountResources, "own">;
+  readonly inventory: Pick<Inventory, "databases">;
   readonly listener: ServerListener;
 }
 
@@ -38,8 +40,8 @@ export class ServerTracker {
   /** The result of the last probe, before and after its comparison with the resources. */
   #reported: readonly ServerStatus[] | undefined;
   #reviewed: readonly ServerStatus[] | undefined;
-  /** For each listed server that a poll has read, by identity, the managed databases on it and their number. */
-  readonly #databaseCounts = new Map<string | undefined, { databases: number; held?: HeldDatabase[] }>();
+  /** For each listed server that a poll has read, by identity, the managed databases on it. */
+  readonly #polled = new Map<string | undefined, { ids: string[]; held?: HeldDatabase[] }>();
   /** The identities of the servers that the last poll read. */
   #lastRead: ReadonlySet<string | undefined> | undefined;
 
@@ -75,10 +77,8 @@ export class ServerTracker {
     const { servers: read = new Set(), all, allUnreadable } = list;
     this.#lastRead = read;
     for (const server of read) {
-      const count = (items: readonly { id?: string | undefined }[]) =>
-        items.filter(({ id = "" }) => serverOf(id) === server).length;
-      this.#databaseCounts.set(server, {
-        databases: count(all) + count(allUnreadable),
+      this.#polled.set(server, {
+        ids: idsOn(server, [...all, ...allUnreadable]),
         held: heldBy(server, list),
       });
     }
@@ -106,18 +106,27 @@ export class ServerTracker {
   }
 
   #withCounts(servers: readonly ServerStatus[]): ServerView[] {
-    const counts = this.#databaseCounts;
-    for (const [known, count] of counts) {
-      if (!servers.some(({ identity }) => identity === known)) counts.delete(known);
+    for (const [known, polled] of this.#polled) {
+      if (!servers.some(({ identity }) => identity === known)) this.#polled.delete(known);
       // A list from before a cordon can lack databases, and the server's removal relies on it.
-      if (!servers.some(({ identity, cordoned }) => identity === known && cordoned)) delete count.held;
+      if (!servers.some(({ identity, cordoned }) => identity === known && cordoned)) delete polled.held;
     }
     return servers.map((server) => ({
       ...server,
-      databases: server.spare ? undefined : counts.get(server.identity)?.databases,
-      ...(server.cordoned && { held: counts.get(server.identity)?.held }),
+      databases: server.spare ? undefined : this.#count(server.identity),
+      ...(server.cordoned && { held: this.#polled.get(server.identity)?.held }),
     }));
   }
+
+  /** Includes the databases created since the last poll, because a server can be lost before the next one. */
+  #count(server: string | undefined): number | undefined {
+    const polled = this.#polled.get(server);
+    return polled && new Set([...polled.ids, ...idsOn(server, this.options.inventory.databases)]).size;
+  }
+}
+
+function idsOn(server: string | undefined, databases: readonly { id?: string | undefined }[]): string[] {
+  return databases.map(({ id = "" }) => id).filter((id) => serverOf(id) === server);
 }
 
 /**

@@ -217,7 +217,7 @@ export const classStatusSchema = z.object({
       "True if the server's URL has cordoned=true, so that it gets no new databases, except for copies that fit nowhere else.",
     ),
     databases: z.int32().min(0).optional().describe(
-      "Number of managed databases on the server at the last poll, including retained and locked ones.",
+      "Number of managed databases on the server at the last poll or created since, including retained and locked ones.",
     ),
     held: z.array(heldDatabaseSchema).max(MAX_HELD).optional().describe(
       "For a cordoned server, those databases. A drain uses this list to name what remains.",

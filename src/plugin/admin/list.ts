@@ -4,6 +4,7 @@
  * @module
  */
 import type { ClassServer } from "../../api/class_schema.ts";
+import { serverOf } from "../../api/provider_id.ts";
 import { alignColumns } from "../../util/columns.ts";
 import type { Invocation } from "../invocation.ts";
 import { hasChecked, readServers } from "./server_secret.ts";
@@ -15,9 +16,13 @@ export async function listServers(invocation: Invocation): Promise<void> {
   const databaseClass = await kubectl.databaseClass(name);
   const { status = {} } = databaseClass;
   const { servers, stored } = await readServers(invocation, databaseClass);
+  const recorded = (await kubectl.listAll()).flatMap(({ status }) => status?.providerId ?? []);
   const rows = servers.map(({ address, cordoned = false, sslmode }) => {
     const seen = status.servers?.find((each) => each.address === address);
-    const { version, databases, identity, message } = seen ?? {};
+    const { version, databases: counted, identity, message } = seen ?? {};
+    // A resource can be newer than the class's status.
+    const inUse = new Set(recorded.filter((id) => serverOf(id) === identity)).size;
+    const databases = counted === undefined ? undefined : Math.max(counted, inUse);
     return { address, state: stateOf(seen), cordoned, version, databases, sslmode, identity, message };
   });
   if (output === "json") printJson(invocation, { servers: rows });

@@ -13,7 +13,7 @@ import { refreshClass } from "../admin/refresh.ts";
 import type { Invocation } from "../invocation.ts";
 import { bucketNotes, requireKnownClusters } from "../recover/bucket.ts";
 import { printPlan } from "../recover/plan.ts";
-import { type Attempts, isSettled, printSummary } from "../recover/summary.ts";
+import { isSettled, printSummary } from "../recover/summary.ts";
 import { awaitSurvey, chosenPoint, type Survey } from "../recover/survey.ts";
 import { type Batch, runBatch } from "../transfer/batch.ts";
 import { chosenData } from "../transfer/chosen_data.ts";
@@ -33,8 +33,9 @@ export async function recover(invocation: Invocation): Promise<number> {
   requireKnownClusters(invocation, refreshed);
   const { servers = [] } = refreshed.status ?? {};
   const width = REQUESTS_PER_SERVER * Math.max(1, servers.length);
-  const attempts: Attempts = { planned: new Map(), failures: new Map() };
-  const isNew = (resource: ExternalDatabase) => isLost(resource) && !attempts.planned.has(nameOf(resource));
+  const attempted = new Set<string>();
+  const failures = new Map<string, string>();
+  const isNew = (resource: ExternalDatabase) => isLost(resource) && !attempted.has(nameOf(resource));
   const startable = ({ resources }: Survey) =>
     resources.filter(isNew).filter((each) => chosenPoint(invocation, each));
   const mayGoOn = (survey: Survey) => {
@@ -50,23 +51,23 @@ export async function recover(invocation: Invocation): Promise<number> {
   while (startable(survey).length > 0) {
     const planned = startable(survey);
     printPlan(invocation, survey.resources.filter(isNew));
-    for (const each of planned) attempts.planned.set(nameOf(each), each);
+    for (const each of planned) attempted.add(nameOf(each));
     for (const [name, message] of await recoverAll(invocation, planned, width)) {
-      attempts.failures.set(name, message);
+      failures.set(name, message);
     }
     // Recoveries can take hours, in which another server can fail or come back.
     await refreshClass(invocation);
     survey = await awaitSurvey(invocation, mayGoOn);
   }
-  if (attempts.planned.size > attempts.failures.size && !invocation.restart) {
+  if (attempted.size > failures.size && !invocation.restart) {
     invocation.print("Restart the applications, so that they read their Secrets again.");
   }
-  if (attempts.planned.size > 0 && survey.resources.length > attempts.planned.size) {
+  if (attempted.size > 0 && survey.resources.length > attempted.size) {
     invocation.print(
       "Note: The other databases are unchanged, even if their server went back to a snapshot.",
     );
   }
-  return printSummary(invocation, survey, attempts) ? 0 : 1;
+  return printSummary(invocation, survey, failures) ? 0 : 1;
 }
 
 function requireUsable({ metadata, spec, status }: ExternalDatabaseClass): void {

@@ -77,7 +77,9 @@ async function checkAndRequest(
   const window = replacedWindow(spec, status?.policies);
   print(`This replaces the data of ${nameOf(target)} with ${description}.`);
   if (hasData(target)) {
-    print(`  All tables are replaced. The current data is kept${window ? ` for at least ${window}` : ""}.`);
+    const setting = spec.deletionProtection ? "deletionProtection" : "the deletion policy";
+    const kept = window ? `for at least ${window}` : `and never expires, because of ${setting}`;
+    print(`  All tables are replaced. The current data is kept ${kept}.`);
   }
   print("  Applications keep their Secrets. Open sessions end once.");
   for (const notice of checked.notices ?? []) warn(notice);

@@ -33,7 +33,7 @@ export function printPlan(invocation: Invocation, lost: readonly ExternalDatabas
 }
 
 /** Returns whether the operator has chosen an empty backup, which it does only if none has data. */
-export function hasOnlyEmptyBackups(invocation: Invocation, resource: ExternalDatabase): boolean {
+function hasOnlyEmptyBackups(invocation: Invocation, resource: ExternalDatabase): boolean {
   const point = pointOf(invocation, resource);
   return point?.empty === true && point.name === offeredPoint(invocation, resource);
 }

@@ -14,7 +14,6 @@ import { outageOf } from "../cluster/transfer_status.ts";
 import type { Invocation } from "../invocation.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
 import { bucketProblems, isBucketChecked, missingClusters, takenOver } from "./bucket.ts";
-import { hasOnlyEmptyBackups } from "./plan.ts";
 import type { Survey } from "./survey.ts";
 
 const UNDECIDED = "The operator has not checked it yet. Repeat the command.";
@@ -22,12 +21,8 @@ const UNDECIDED = "The operator has not checked it yet. Repeat the command.";
 /** How many restore points of one resource the summary names. */
 const POINTS_SHOWN = 5;
 
-/** What the command has done so far, by `namespace/name`. */
-export interface Attempts {
-  /** Each resource as it was before its recovery. */
-  readonly planned: Map<string, ExternalDatabase>;
-  readonly failures: Map<string, string>;
-}
+/** Why recoveries have failed, by `namespace/name`. */
+type Failures = ReadonlyMap<string, string>;
 
 /**
  * Returns whether the summary can be printed: the bucket has been checked and no resource is still starting,
@@ -43,17 +38,8 @@ export function isSettled(survey: Survey): boolean {
 }
 
 /** Prints the summary, and returns whether everything is back. */
-export function printSummary(
-  invocation: Invocation,
-  survey: Survey,
-  { planned, failures }: Attempts,
-): boolean {
+export function printSummary(invocation: Invocation, survey: Survey, failures: Failures): boolean {
   const { name: className, print } = invocation;
-  for (const [name, resource] of planned) {
-    if (hasOnlyEmptyBackups(invocation, resource) && !failures.has(name)) {
-      print(`${name} is empty, because it had only empty backups.`);
-    }
-  }
   for (const resource of survey.resources.filter((each) => skipEntries(each).length > 0)) {
     print(`Note: ${nameOf(resource)} does not get the data in its annotation ${ANNOTATION.skipDatabase}.`);
   }
@@ -76,7 +62,7 @@ function unreachableServers({ servers = [] }: ClassStatus): ClassServer[] {
   return servers.filter(({ address, reachable }) => !reachable && !isStandby(address, servers));
 }
 
-function remainingResources({ resources, undecided }: Survey, failures: Attempts["failures"]): string[] {
+function remainingResources({ resources, undecided }: Survey, failures: Failures): string[] {
   const lines = resources.flatMap((each) => {
     const failure = failures.get(nameOf(each));
     if (failure === undefined && isBack(each) && !undecided.includes(each)) return [];

@@ -27,14 +27,15 @@ export function chooseBackup(
   database: ExternalDatabase,
   from: string,
 ): ChosenBackup | undefined {
-  const { name, clock, warn } = invocation;
+  const { name, verb, clock, warn } = invocation;
   const points = restorePointsOf(database, []);
   const isLatest = from === LATEST_BACKUP;
   const wanted = isLatest ? latestBackupOf(database) : from;
   const point = points.find((each) => each.name === wanted);
   if (point?.kind === "Backup") {
     const { bytes = 0, empty, trialFailedAt } = point;
-    if (empty) {
+    // The plan of `recover` already names the empty backups.
+    if (empty && verb !== "recover") {
       const withData = points.find(isBackupWithData);
       const advice = withData === undefined
         ? ""

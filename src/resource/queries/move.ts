@@ -65,6 +65,7 @@ export function destinationsOf(ctx: Context, database: Placed, request: MoveRequ
   const major = Number.parseInt(request.version ?? database.version);
   return otherOpenServers(ctx, database, request)
     .filter(({ id, version }) => Number.parseInt(version!) === major && (request.target ?? id) === id)
+    .filter(({ version }) => mayRun(ctx, database, version!))
     .sort((a, b) => a.databases! - b.databases!);
 }
 
@@ -89,23 +90,28 @@ export function noDestination(ctx: Context, database: Placed, request: MoveReque
     return "The new server is no longer open. Check the status of the class, and try again.";
   }
   const running = Number.parseInt(database.version);
-  if (Number(version) < running) {
-    return `The database runs PostgreSQL ${running}, and cannot move to an older version.`;
+  const wanted = Number(version ?? running);
+  const open = otherOpenServers(ctx, database, request);
+  const usable = open.filter((server) => mayRun(ctx, database, server.version!));
+  const flags = [...new Set(usable.map((server) => `--version=${Number.parseInt(server.version!)}`))];
+  const advice = flags.length === 0
+    ? "Ask an administrator to check the class's servers, or to add one."
+    : `Use ${flags.join(" or ")}.`;
+  if (wanted < running) {
+    return `The database runs PostgreSQL ${running}, and cannot move to an older version. ${advice}`;
   }
   const [closed] = (ctx.view.servers ?? []).filter((server) =>
     server.identity !== serverOf(database.id) && !server.takesRecoveries &&
-    Number.parseInt(server.version ?? "") === Number(version ?? running)
+    Number.parseInt(server.version ?? "") === wanted
   ).flatMap((server) => server.closed ?? []);
   if (closed !== undefined) return sentence(closed);
-  const majors = new Set(
-    otherOpenServers(ctx, database, request).map((server) => Number.parseInt(server.version!)),
-  );
-  const flags = [...majors].map((major) => `--version=${major}`).join(" or ");
-  const wantedVersion = version ?? running;
-  return `The class has no other open server with PostgreSQL ${wantedVersion} that it and spec.version allow. ` +
-    (flags === ""
-      ? "Ask an administrator to check the class's servers, or to add one."
-      : `Use ${flags}, or ask an administrator to add one.`);
+  const unfit = open.find((server) => Number.parseInt(server.version!) === wanted);
+  if (unfit !== undefined) {
+    const why = wanted > running ? "is not in the class's allowed.versions" : "is older than spec.version";
+    return `Server ${unfit.address} runs PostgreSQL ${unfit.version}, which ${why}. ${advice}`;
+  }
+  const server = request.kind === "Move" ? "other open server" : "open server";
+  return `The class has no ${server} with PostgreSQL ${wanted}. ${advice}`;
 }
 
 function otherOpenServers(ctx: Context, database: Placed, { kind }: MoveRequest): Destination[] {
@@ -117,7 +123,7 @@ function otherOpenServers(ctx: Context, database: Placed, { kind }: MoveRequest)
       ? isOpen && identity !== serverOf(database.id)
       : isOpen || server.takesRecoveries;
     if (spare || cordoned || fault || endpointProblem || !takesIt) return [];
-    return mayRun(ctx, database, version) ? { ...server, id: idOnServer(database.id, identity) } : [];
+    return { ...server, id: idOnServer(database.id, identity) };
   });
 }
 

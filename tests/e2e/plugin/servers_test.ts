@@ -71,6 +71,10 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
   }
 
   await cluster.create("orders");
+  await step("a database counts as soon as it is ready", async () => {
+    const json = await run(`${bin}/kubectl-edb`, ["server", "list", "production", "-o", "json"], { env });
+    assertObjectMatch(JSON.parse(json.stdout), { servers: [{ address: one, databases: 1 }] });
+  });
   await step("a command without a class says how to find one", async () => {
     const [, advice] = /"(kubectl get .*?)"/.exec(await edb(1, "server list")) ?? [];
     assertStringIncludes((await run("sh", ["-c", advice!], { env })).stdout, "production");

@@ -104,6 +104,18 @@ restoreTest(
   },
 );
 
+for (const spec of [{ deletionProtection: true }, { deletionPolicy: "Retain" }] as const) {
+  restoreTest(
+    `with ${Object.keys(spec)}, the plan says that the replaced data never expires`,
+    async (rig) => {
+      rig.edit(spec);
+      await rig.world.run(MINUTE);
+      assertStringIncludes(await rig.command(), "never expires");
+      assertEquals(replacedIn(rig.world.get("source")!.status)!.map((each) => each.expiresAt), [undefined]);
+    },
+  );
+}
+
 restoreTest("the command prints what will differ, and a refused check starts nothing", async (rig) => {
   rig.transfers.errors.set("check", new ProviderError("rejected", "Slot cdc would break."));
   await assertRejects(() => rig.command(), Error, "Slot cdc");

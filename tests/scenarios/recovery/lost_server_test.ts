@@ -200,3 +200,13 @@ lossTest(
     await world.reaches("orders", "BackedUp", "True/BackedUp", 2 * SWEEP);
   },
 );
+
+lossTest("a server that fails before the next poll still counts its newest databases", async (rig) => {
+  const servers = () => rig.classes.get("gold")!.status!.servers!;
+  for (const name of ["second", "third"]) rig.create(name);
+  for (const name of ["second", "third"]) await rig.world.available(name);
+  for (const server of rig.transfers.servers.all) server.stop();
+  await rig.world.run(SWEEP);
+  assertEquals(servers().reduce((sum, { databases = 0 }) => sum + databases, 0), 3);
+  for (const server of rig.transfers.servers.all) server.start();
+});

@@ -116,7 +116,7 @@ lossTest(
   },
 );
 
-lossTest("recover takes an empty backup only if none has data, and says so twice", async (rig) => {
+lossTest("recover takes an empty backup only if none has data, and says so once", async (rig) => {
   rig.transfers.oracle.emptyMs = SWEEP;
   rig.jobs.fate = () => ["unloadable", 0];
   for (const name of ["unused", "broken"]) rig.create(name);
@@ -125,7 +125,7 @@ lossTest("recover takes an empty backup only if none has data, and says so twice
   await rig.world.reaches("broken", "BackedUp", "False/TrialFailed");
   await rig.lose();
   const output = await exitsWith(1, rig);
-  assertEquals(output.match(/^\S+(?= .* only empty backups)/gm), ["default/unused", "default/unused"]);
+  assertEquals(output.split("\n").filter((line) => /unused.*empty/.test(line)).length, 1, output);
   assertStringIncludes(output, UNLOADABLE_ADVICE);
   assertEquals(["unused", "broken"].map((name) => rig.world.condition(name, "Ready")), [
     "True/Available",
@@ -273,3 +273,11 @@ lossTest("recover only notes another cluster's backups, until the class lists th
   rig.configure({}, { recovery: { previousClusters } });
   assertStringIncludes(await exitsWith(1, rig), "default/orders");
 });
+
+for (const version of [13, 18]) {
+  lossTest(`recover --version=${version}, which no server can take, names a flag that works`, async (rig) => {
+    await rig.lose();
+    const output = await exitsWith(1, rig, `--version=${version}`);
+    await exitsWith(0, rig, /--version=\d+/.exec(output)![0]);
+  });
+}
