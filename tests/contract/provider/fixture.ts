@@ -2,6 +2,16 @@
 import type { CreateRequest, Database, DatabaseProvider } from "../../../src/providers/provider.ts";
 import { CALL, classOf, createRequest, listAll, waitFor } from "../../support/provider_calls.ts";
 
+/** How to test each setting that a provider declares, by name. */
+export type SettingExamples = Readonly<Record<string, SettingExample>>;
+
+interface SettingExample {
+  /** Two valid values. The first must not be the default. */
+  readonly values: readonly [string, string];
+  /** Reads the value in effect from the backend, without the provider. */
+  readonly read: (database: Database) => Promise<unknown>;
+}
+
 /**
  * A provider under test, with hooks into its backend. Checks that need a missing optional hook are skipped.
  */
@@ -33,6 +43,8 @@ export interface ContractFixture {
   readonly passwords?: readonly [string, string] | undefined;
   /** The administrators who keep their access to a locked database. @default none */
   readonly otherLogins?: readonly string[] | undefined;
+  /** Required if the provider declares settings. */
+  readonly settings?: SettingExamples;
   close(): Promise<void>;
 }
 

@@ -9,6 +9,7 @@ import { assertRejected, CALL, classOf, listAll } from "../../support/provider_c
 import { loginsContract } from "./capabilities/logins.ts";
 import { undeleteContract } from "./capabilities/undelete.ts";
 import { serversContract } from "./capabilities/servers.ts";
+import { settingsContract } from "./capabilities/settings.ts";
 import { snapshotsContract } from "./capabilities/snapshots.ts";
 import { type ContractFixture, contractOf } from "./fixture.ts";
 
@@ -271,6 +272,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
   if (info.fields?.includes("recoveryWindow")) await undeleteContract(t, contract);
   if (info.servers !== undefined) await serversContract(t, contract);
   await snapshotsContract(t, contract);
+  await settingsContract(t, contract);
 
   // This step must be last, because the backend stops responding.
   if (fixture.stall === undefined) return;

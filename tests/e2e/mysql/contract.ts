@@ -10,6 +10,7 @@ import { SPEC_TESTS } from "../providers/specs.ts";
 import { MYSQL_USERNAME_TESTS, USERNAME_OPERATOR_TESTS, USERNAME_TESTS } from "../providers/usernames.ts";
 import { ENGINES } from "../support/mysql.ts";
 import { MYSQL_REFUSAL_TESTS } from "./refusals.ts";
+import { settingExamples } from "./setting_examples.ts";
 import { subjectOn } from "./subject.ts";
 import { fixture, MUTATES } from "./support.ts";
 
@@ -33,6 +34,7 @@ for (const engine of ENGINES) {
       engine,
       logsIn,
       instant: true,
+      settings: settingExamples(server),
       versions: { first: server.version },
       mutations: () => proxy.requests.filter((text) => MUTATES.test(text)).length,
       stall: () => {

@@ -19,6 +19,7 @@ import { findings, fixIn } from "../support/managed.ts";
 import { connect, type MysqlServer, OPERATOR_PASSWORD, setupSql } from "../support/mysql.ts";
 import { assertRefused } from "../support/refusals.ts";
 import { PROFILES, startProfile } from "./profiles.ts";
+import { settingExamples } from "./setting_examples.ts";
 import { MUTATES, objectsOn, onEachEngine, PASSWORD, providerOn, REFUSED } from "./support.ts";
 
 function login(
@@ -79,6 +80,7 @@ for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined
       provider,
       engine,
       instant: true,
+      settings: settingExamples(server),
       versions: { first: version },
       otherLogins: profile.otherLogins,
       mutations: () => mutations,

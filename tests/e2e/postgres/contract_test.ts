@@ -16,6 +16,7 @@ import { USERNAME_OPERATOR_TESTS, USERNAME_TESTS } from "../providers/usernames.
 import type { PostgresMajor } from "../support/postgres.ts";
 import { leftovers, logsIn, OPERATOR, providerOn, sharedServer } from "./support.ts";
 import { POSTGRES_REFUSAL_TESTS } from "./refusals.ts";
+import { settingExamples } from "./setting_examples.ts";
 import { subjectOn } from "./subject.ts";
 import { transferSubject } from "./transfer_subject.ts";
 
@@ -43,6 +44,7 @@ async function setUp(major: PostgresMajor): Promise<ContractFixture> {
   return {
     provider,
     instant: true,
+    settings: settingExamples(server),
     versions: { first: server.version },
     logsIn: ({ access }, password) => logsIn(server, access!.username, password),
     mutations: () => proxy.requests.filter((text) => MUTATES.test(text)).length,

@@ -9,6 +9,7 @@ import { CLASSES, TestCluster } from "../providers/cluster.ts";
 import { findings, fixIn } from "../support/managed.ts";
 import { olderBuild, type PostgresServer } from "../support/postgres.ts";
 import { inTemplate0, PROFILES, startProfile } from "./profiles.ts";
+import { settingExamples } from "./setting_examples.ts";
 import {
   leftovers,
   logsIn,
@@ -34,6 +35,7 @@ for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined
     return {
       provider,
       instant: true,
+      settings: settingExamples(server),
       versions: { first: server.version },
       logsIn: ({ access }, password) => logsIn(server, access!.username, password),
       mutations: () => mutations,

@@ -1,6 +1,7 @@
 import { createTransport } from "../../../src/providers/transport.ts";
 import { type ContractFixture, providerContract } from "../../contract/provider/suite.ts";
 import { awsProtocol, FaultProxy } from "../../support/fault_proxy.ts";
+import { settingExamples } from "./setting_examples.ts";
 import { emptyRds, providerAt } from "./support.ts";
 
 const transport = createTransport();
@@ -26,6 +27,7 @@ async function setUp(): Promise<ContractFixture> {
   return {
     provider,
     versions: { first: "16.4", next: "17.2" },
+    settings: await settingExamples(server),
     oddTag: "a=b c-d/é:41+@_",
     passwords: ["Ab3-_q'\\$%&~x1", "second-Password-0123456789"],
     mutations: () => proxy.requests.filter(({ mutates }) => mutates).length,
