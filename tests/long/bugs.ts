@@ -56,6 +56,89 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     // This scenario asserts nothing about tokens, so it also shows that the oracles check scenarios.
     test: ["tests/scenarios/lifecycle/create_test.ts", "a rejected create backs off"],
   },
+  "a kept password is taken from a stale list": {
+    file: "src/actor/connection_secret/write.ts",
+    edit: ["await client.get(listed.name)", "(await Array.fromAsync(client.list())).find(matches)"],
+    test: ["tests/scenarios/secrets/passwords_test.ts", "next tenant"],
+  },
+  "a chosen password is not set again after the pending one is lost": {
+    file: "src/actor/connection_secret/write.ts",
+    edit: [" && !isPendingLost", ""],
+    test: ["tests/scenarios/secrets/password_source_test.ts", "pending password is lost"],
+  },
+  "a password source's label may have any value": {
+    file: "src/actor/connection_secret/password_source.ts",
+    edit: ['=== "true"', "!== undefined"],
+    test: ["tests/scenarios/secrets/password_source_test.ts", "label set to"],
+  },
+  "a clone in spec.providerId is mistaken for a retired instance": {
+    file: "src/actor/operations/database_id.ts",
+    edit: ["ownedAmong(object, lookup.found)?.id === id", "true"],
+    test: ["tests/scenarios/ownership/ownership_test.ts", "repointing to a clone"],
+  },
+  "an erased ID is recorded again without a lookup": {
+    file: "src/actor/operations/database_id.ts",
+    edit: ["previous === undefined && resource.idPublished", "false"],
+    test: ["tests/scenarios/ownership/ownership_test.ts", "clone that its spec names"],
+  },
+  "repointing trusts an absence in another account": {
+    file: "src/actor/operations/repoint.ts",
+    edit: ["if (database !== undefined) return database;", "return database;"],
+    test: ["tests/scenarios/failures/account_change_test.ts", "repointing stops"],
+  },
+  "cleanup after a vanished resource waits for a choice between databases": {
+    file: "src/actor/removed_resource.ts",
+    edit: ["candidates(object, lookup?.found ?? []).length > 1", "false"],
+    test: ["tests/scenarios/failures/forced_removal_test.ts", "several databases"],
+  },
+  "the finalizer is removed although the recorded ID has changed": {
+    file: "src/actor/operations/finalizer.ts",
+    edit: ["...patches.testRecordedId(object),", ""],
+    test: ["tests/scenarios/failures/status_edits_test.ts", "corrected just before"],
+  },
+  "a read of the resource is not stored": {
+    file: "src/actor/requests.ts",
+    edit: [
+      "stores.putResource(object, source);",
+      'if (source === "write") stores.putResource(object, source);',
+    ],
+    test: ["tests/scenarios/secrets/password_source_test.ts", "is not repeated"],
+  },
+  "a list does not reveal that a Secret was rolled back": {
+    file: "src/controller/secret_list.ts",
+    edit: [" || isBehind(match, cached)", ""],
+    test: ["tests/scenarios/secrets/connection_secret_test.ts", "rolled back by a cluster restore"],
+  },
+  "a late status write replaces a resource's first transfer": {
+    file: "src/kube/patches.ts",
+    edit: ['isWritten("transfer")', 'status.transfer && isWritten("transfer")'],
+    test: ["tests/unit/kube/patches_test.ts", "a late patch fails"],
+  },
+  "a move's old database is purged while a resource names it": {
+    file: "src/account/upkeep/purge_dependents.ts",
+    edit: ["requestedId(object) === id", "requestedId(object) === id && !isLeftBehind(purge.database)"],
+    test: [MOVE_SCENARIOS, "names its ID"],
+  },
+  "a stored Ready condition counts for a renamed Secret": {
+    file: "src/resource/conditions/readiness.ts",
+    edit: [" && !isNewSecret", ""],
+    test: ["tests/simulation/regressions_test.ts", "not Ready until a Secret"],
+  },
+  "a refused observer backs off beyond its poll interval": {
+    file: "src/resource/stores/backoff.ts",
+    edit: ["endOf(failure, view)", "failure.until"],
+    test: ["tests/simulation/regressions_test.ts", "A refused observer"],
+  },
+  "an inherited recovery window overrides the spec": {
+    file: "src/resource/model/policies_tag.ts",
+    edit: ["policies.recoveryWindow !== remembered?.recoveryWindow", "false"],
+    test: ["tests/scenarios/undelete/undelete_test.ts", "a former observer's window"],
+  },
+  "a deleted observer leaves its transfer open": {
+    file: "src/statechart/guards/deletion.ts",
+    edit: ["openTransfer(object) !== undefined && isCleanupSuspended(ctx)", "false"],
+    test: ["tests/scenarios/backups/schedule_test.ts", "now only observes"],
+  },
   "every reconcile bypasses the cache": {
     file: "src/actor/runner.ts",
     edit: [

@@ -7,15 +7,6 @@ import { sleep } from "../../src/util/wait.ts";
 import { fleet, MINUTE, provision, withOrders } from "../support/fleet.ts";
 import { inWorld, withOperator, type World } from "../support/world.ts";
 import { loginWorks } from "../support/cloud_queries.ts";
-import { sample } from "../support/sample.ts";
-import type { Plan } from "./harness/plans/plan.ts";
-import { runAndCompare } from "./harness/run.ts";
-import plan485 from "./regressions/485.json" with { type: "json" };
-import plan1296 from "./regressions/1296.json" with { type: "json" };
-import plan2493 from "./regressions/2493.json" with { type: "json" };
-import plan3363 from "./regressions/3363.json" with { type: "json" };
-import plan73519028 from "./regressions/73519028.json" with { type: "json" };
-import plan73519056 from "./regressions/73519056.json" with { type: "json" };
 
 const DOWN = { response: API_ERRORS.unavailable };
 
@@ -403,9 +394,3 @@ Deno.test("A refused observer notices within one poll interval that the database
     await world.delete("orders");
     await world.reaches("watcher", "Synced", "True/Available", MINUTE + 5_000);
   }));
-
-for (const plan of sample([plan485, plan1296, plan2493, plan3363, plan73519028, plan73519056] as Plan[])) {
-  Deno.test(`The plan of seed ${plan.seed} violates no invariant`, async () => {
-    assertEquals((await runAndCompare(plan)).violation, undefined);
-  });
-}

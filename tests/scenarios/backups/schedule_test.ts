@@ -5,6 +5,7 @@
  */
 import { assertEquals } from "@std/assert";
 import { FILES } from "../../../src/backups/layout.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { keyOf } from "../../simulation/harness/plans/plan.ts";
 import { assertQuiet, HOUR, MINUTE, POLL_INTERVAL } from "../../support/fleet.ts";
 import { backupsIn } from "../../support/points.ts";
@@ -185,6 +186,25 @@ backupTest("an imported database is backed up", {}, async (rig) => {
   const backup = await rig.backedUp("orders", { providerId });
   assertEquals(rig.stored(), [backup]);
 });
+
+backupTest(
+  "a deleted resource that now only observes waits for the provider to end its trial",
+  {},
+  async (rig) => {
+    const { world } = rig;
+    rig.create();
+    await rig.reach("Trial");
+    rig.process.crash();
+    rig.edit({ managementPolicy: "ObserveOnly", providerId: rig.status().providerId });
+    world.cluster.delete("default", "orders");
+    world.cloud.faults.add({ verbs: ["info"], forMs: 2 * MINUTE, fault: { response: API_ERRORS.forbidden } });
+    rig.start();
+    await world.run(MINUTE);
+    assertEquals(rig.status().internal?.scheduledTransfer?.kind, "Trial");
+    await world.gone("orders", 2 * SWEEP);
+    assertEquals(rig.transfers.leftovers(), []);
+  },
+);
 
 backupTest("backups go on while a repoint is refused", {}, async (rig) => {
   rig.create();

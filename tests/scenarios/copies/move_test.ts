@@ -294,7 +294,7 @@ moveTest(
   },
 );
 
-const KEEPING: Record<string, (rig: TransferRig) => unknown> = {
+const KEEPING: Record<string, (rig: TransferRig, old: string) => unknown> = {
   "the new one is lost": (rig) => {
     rig.edit({ onMissing: "Report" });
     rig.world.cloud.remove(rig.id());
@@ -303,11 +303,13 @@ const KEEPING: Record<string, (rig: TransferRig) => unknown> = {
   "its resource is not Ready": (rig) => rig.world.cloud.edit(rig.id(), { word: "storage-full" }),
   "its resource is retained": ({ edit }) => edit({ deletionPolicy: "Retain" }),
   "its resource is protected": ({ edit }) => edit({ deletionProtection: true }),
+  "another resource names its ID": ({ world }, providerId) =>
+    world.cluster.create("default", "other", { providerId }),
 };
 for (const [what, change] of Object.entries(KEEPING)) {
   moveTest(`the old database is not purged while ${what}`, async (rig) => {
     const old = await moved(rig);
-    change(rig);
+    change(rig, old);
     rig.transfers.age(WEEK - HOUR / 2);
     await rig.world.run(2 * HOUR);
     assertEquals(rig.world.cloud.get(old)?.state, "Locked");

@@ -8,7 +8,7 @@ import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, fleet, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
-import { withOperator, type World } from "../../support/world.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 import { LONG } from "../../support/long.ts";
 import { STRIDE } from "../../support/sample.ts";
 
@@ -216,3 +216,29 @@ Deno.test("the finalizer stays until the original account is back, if it changes
     }
   }
 });
+
+Deno.test("repointing stops if the account changes just before the previous database is read", () =>
+  inWorld({}, async (world) => {
+    const { cloud } = world;
+    const provider = world.provider();
+    let hasSwitched = false;
+    const get: typeof provider.get = (id, call) => {
+      const { providerId, internal } = world.get("orders")?.status ?? {};
+      if (!hasSwitched && internal?.repointingTo !== undefined && id === providerId) {
+        hasSwitched = true;
+        cloud.configure({ account: "another" });
+      }
+      return provider.get(id, call);
+    };
+    world.start({ allowAdoption: true, provider: { ...provider, get } });
+    const previous = await provision(world);
+    const { id } = cloud.insert();
+    const mark = cloud.ledger.mark();
+    const { metadata } = world.cluster.edit("default", "orders", { providerId: id });
+    await world.run(POLL_INTERVAL);
+    assertEquals([hasSwitched, cloud.ledger.mutatingCalls(mark)], [true, []]);
+
+    cloud.configure({ account: "simulated" });
+    await world.waitFor(() => world.get("orders")?.status?.providerId === id, 2 * POLL_INTERVAL);
+    assertEquals(cloud.get(previous)?.tags[TAG.retained], metadata.uid);
+  }));

@@ -294,6 +294,17 @@ Deno.test("cleanup after a vanished resource stops if the database loses its UID
     assert(world.logged("UnrecordedDatabaseDeleted").length > 0, "the cleanup must be logged");
   }));
 
+Deno.test("cleanup after a vanished resource stops if several databases may be its own", () =>
+  inWorld({ latencyMs: 40, clientTokens: false, readLagMs: 5_000 }, async (world) => {
+    world.cloud.faults.loseResponse("create");
+    const { process } = await vanishAfter(world, 30);
+    await world.run(1_000);
+    assertEquals(process.operator.supervisor.size, 1, "cleanup must be in progress");
+    world.clone(world.cloud.databases()[0]!.id);
+    await world.run(180_000);
+    assertEquals([world.cloud.databases().length, process.operator.supervisor.size], [2, 0]);
+  }));
+
 for (const rejects of [false, true]) {
   const when = rejects ? "after the write of its ID was rejected" : "during the create";
   Deno.test(`cleanup after a resource that vanished ${when} survives a temporary account change`, () =>

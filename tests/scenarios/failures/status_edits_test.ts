@@ -316,6 +316,20 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
     }));
 }
 
+Deno.test("the finalizer stays if the recorded ID is corrected just before its removal", () =>
+  withOperator({}, async (world) => {
+    const { own } = await provisionWithWrongId(world, {}, { deletionPolicy: "Retain" });
+    const { uid } = world.get("orders")!.metadata;
+    world.cluster.fault = ({ verb }) => {
+      if (verb !== "patch") return;
+      world.cluster.fault = () => {};
+      world.cluster.silenceWatches();
+      world.editStatus("orders", { providerId: own });
+    };
+    await world.delete("orders", 2 * POLL_INTERVAL);
+    assertEquals(world.cloud.get(own)?.tags[TAG.retained], uid);
+  }));
+
 /** Changes to a database's tags that end its resource's ownership. Without any tags, polls omit it. */
 const DISOWNED: Record<string, (tags: Record<string, string>) => Record<string, string>> = {
   "no tags": () => ({}),

@@ -88,6 +88,35 @@ Deno.test("repointing marks the previous database as retained", () =>
     assertEquals(world.cloud.databases().find((d) => d.id === previous)?.tags[TAG.retained], metadata.uid);
   }));
 
+Deno.test("repointing to a clone takes effect if it is requested while an erased ID is recorded again", () =>
+  withOperator({ clientTokens: true, operator: { allowAdoption: true } }, async (world, first) => {
+    const original = await provision(world);
+    const clone = world.clone(original);
+    await world.run(MINUTE);
+    first.crash();
+    world.cluster.setStatus("default", "orders", {});
+    // The operator checks its account after it has found the original, and before it records the ID.
+    world.cloud.faults.add({ verbs: ["info"], fault: { delayMs: 5_000 } });
+    first.restart();
+    await world.waitFor(() => world.transitions.at(-1)?.to === "Creating");
+    await world.run(2_000);
+    assertEquals(recordedId(world, "orders"), undefined);
+    const { metadata } = world.cluster.edit("default", "orders", { providerId: clone });
+    await world.waitFor(() => recordedId(world, "orders") === clone);
+    assertEquals(world.cloud.get(original)?.tags[TAG.retained], metadata.uid);
+  }));
+
+Deno.test("a resource that lost its status records the clone that its spec names, even without a restart", () =>
+  withOperator({}, async (world) => {
+    const clone = world.clone(await provision(world));
+    await world.run(MINUTE);
+    world.cluster.edit("default", "orders", { providerId: clone });
+    await world.reaches("orders", "Synced", "False/Conflict");
+    world.cluster.setStatus("default", "orders", {});
+    await world.waitFor(() => recordedId(world, "orders") !== undefined);
+    assertEquals(recordedId(world, "orders"), clone);
+  }));
+
 Deno.test("a recreated resource gets its retained database back instead of creating an empty one", () =>
   withOrders({ spec: RETAIN }, async (world) => {
     await world.delete("orders");

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@st
 import { ANNOTATION, PASSWORD_LABEL } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
+import { pendingSecretName } from "../../../src/resource/model/users.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { assertQuiet, HOUR, MINUTE, POLL_INTERVAL, provision, SECOND } from "../../support/fleet.ts";
 import { takingChosenPasswords } from "../../support/overlay.ts";
@@ -16,6 +17,13 @@ const UNAVAILABLE = "False/PasswordUnavailable";
 
 function put({ secrets }: World, value: string | undefined, labeled = true): void {
   secrets.store.putPassword(VAULT, value, labeled);
+}
+
+/** Changes the source's password, and gives its label this value. */
+function relabel({ secrets: { store } }: World, label: string): void {
+  const source = store.get(VAULT);
+  const metadata = { ...source.metadata, labels: { [PASSWORD_LABEL]: label } };
+  store.put({ ...source, metadata, data: { password: btoa(SECOND_VALUE) } }, "user");
 }
 
 function remove({ secrets }: World, name: string): void {
@@ -79,6 +87,27 @@ sourceTest("a write to the source that keeps the value changes nothing", async (
   assertEquals([changes, rig.requests], [[], []]);
 });
 
+sourceTest(
+  "a status write with a lost response is not repeated after a Secret update has read the resource",
+  async (_rig, world) => {
+    const { cluster } = world;
+    world.delayWatches((type) => type === "MODIFIED" ? MINUTE : 0);
+    cluster.breakWatches();
+    await world.run(MINUTE);
+    const requests: string[] = [];
+    cluster.fault = ({ verb, phase, key }) => {
+      if (phase !== "after" || key?.name !== "orders") return;
+      requests.push(verb);
+      if (requests.length > 1) return;
+      put(world, FIRST); // Starts a Secret update that changes no status.
+      throw new KubeError("network", "the connection was reset");
+    };
+    world.cloud.edit(world.get("orders")!.status!.providerId!, { sizeGb: 30 });
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(requests, ["patchStatus", "get"]);
+  },
+);
+
 sourceTest("a user's password follows its own source", async (rig, world) => {
   await publishes(rig, FIRST, READER);
   const main = rig.secret();
@@ -130,6 +159,8 @@ loginsTest("a new user waits for its source, and the database stays Ready", {}, 
 const FAULTS: Record<string, [(world: World) => void, mention: string]> = {
   "is deleted": [(world) => put(world, undefined), PASSWORD_LABEL],
   "loses its label": [(world) => put(world, SECOND_VALUE, false), PASSWORD_LABEL],
+  "has its label set to false": [(world) => relabel(world, "false"), PASSWORD_LABEL],
+  "has its label set to nothing": [(world) => relabel(world, ""), PASSWORD_LABEL],
   "loses its key": [(world) => world.secrets.store.edit(VAULT, { password: undefined }), '"password"'],
   "ends in a newline": [(world) => put(world, `${SECOND_VALUE}\n`), "newline"],
   "is empty": [(world) => put(world, ""), "1 to 255"],
@@ -195,6 +226,20 @@ sourceTest("a value that changes back during a rotation is set again", async (ri
   put(world, FIRST);
   await world.run(SECOND);
   rig.passwords.set("primary", SECOND_VALUE);
+  rig.refuses = () => false;
+  await world.waitFor(() => rig.works(rig.secret()), MINUTE);
+  await world.available("orders");
+  assertEquals([rig.secret().password, rig.names], [FIRST, [MAIN, VAULT.name]]);
+});
+
+sourceTest("the published value is set again if the pending password is lost", async (rig, world) => {
+  // The server takes the password, but the response is lost.
+  rig.refuses = ({ password }) => Boolean(rig.passwords.set("primary", password!));
+  put(world, SECOND_VALUE);
+  await world.waitFor(() => rig.requests.length > 0);
+  remove(world, pendingSecretName(world.get("orders")!, undefined));
+  put(world, FIRST);
+  assert(!rig.works(rig.secret()));
   rig.refuses = () => false;
   await world.waitFor(() => rig.works(rig.secret()), MINUTE);
   await world.available("orders");

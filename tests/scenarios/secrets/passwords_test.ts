@@ -158,6 +158,25 @@ test("an adopter issues a new password if no Secret was kept", async (world, { i
   assert(loginWorks(world.cloud, id, published(world)!));
 });
 
+test(
+  "a stale list does not pass a kept password to the namespace's next tenant",
+  async (world, { id, password }) => {
+    await remove(world);
+    const { port, store } = world.secrets;
+    const [items, list] = [[store.get(KEY)], port.list];
+    world.kube.recreateNamespace("default");
+    let staleLists = 0;
+    port.list = async (request) => {
+      staleLists++;
+      return { ...await list(request), items };
+    };
+    await provision(world, "orders", { providerId: id });
+    assert(staleLists > 0);
+    assertNotEquals(published(world), password);
+    assert(loginWorks(world.cloud, id, published(world)!));
+  },
+);
+
 test("deleting a resource that never got a database leaves the kept Secret", async (world, { password }) => {
   await remove(world);
   world.cluster.create("default", "orders");

@@ -619,6 +619,21 @@ undeleteTest("lowering the class's maximum does not shorten the window of an exi
   assertEquals(s.minutesLeft(), 300);
 });
 
+undeleteTest("a former observer's window overrides the one that its database had", ONE_HOUR, async (s) => {
+  const { world } = s;
+  await world.delete("orders");
+  world.cluster.create("default", "next", {
+    managementPolicy: "ObserveOnly",
+    providerId: s.id,
+    recoveryWindow: "10m",
+  });
+  await world.run(MINUTE);
+  world.cluster.edit("default", "next", { managementPolicy: "Full", deletionPolicy: "Delete" });
+  await world.available("next");
+  await world.delete("next");
+  assertEquals([s.state(), s.minutesLeft()], ["Locked", 10]);
+});
+
 undeleteTest("editing the spec shortens the window", {}, async (s) => {
   s.world.cluster.edit("default", "orders", { recoveryWindow: "0s" });
   await s.world.delete("orders");

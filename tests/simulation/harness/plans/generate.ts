@@ -2,8 +2,7 @@
  * Generates a plan from a seed. Each kind of fault appears in only some plans (swarm testing), because a run
  * in which everything fails makes no progress.
  *
- * Tests refer to specific seeds. To keep their plans stable, give each new feature its own random stream, and
- * never rename a stream or reorder its draws.
+ * Give each new feature its own random stream, so that it does not change what a seed draws for the others.
  *
  * @module
  */
@@ -36,12 +35,6 @@ import { drawTransfers } from "./transfers.ts";
 const MINUTE = 60_000;
 
 export function drawPlan(seed: number): Plan {
-  return [drawUndeletes, drawTransfers, drawBackups, drawLosses, drawDisasters, drawImports]
-    .reduce((plan, draw) => draw(plan), drawPlanWithoutUndeletes(seed));
-}
-
-/** Generates a plan whose provider deletes databases at once, as a cloud does. */
-export function drawPlanWithoutUndeletes(seed: number): Plan {
   const rng = new Rng(seed, "plan");
   const names = [..."abcdefghij"].slice(0, rng.chance(0.4) ? rng.int(1, 2) : rng.int(2, 10));
   const chaosMs = rng.int(1, 10) * MINUTE;
@@ -63,10 +56,20 @@ export function drawPlanWithoutUndeletes(seed: number): Plan {
     actions: [...drawActions(rng, names, chaosMs, replicas), ...drawRestores(seed, chaosMs)]
       .sort((a, b) => a.at - b.at),
   };
-  return [drawRareFaults, drawPolicies, drawSecrets, drawTampering, drawTenants, drawPasswordSources].reduce(
-    (p, draw) => draw(p, names),
-    plan,
-  );
+  return [
+    drawRareFaults,
+    drawPolicies,
+    drawSecrets,
+    drawTampering,
+    drawTenants,
+    drawPasswordSources,
+    drawUndeletes,
+    drawTransfers,
+    drawBackups,
+    drawLosses,
+    drawDisasters,
+    drawImports,
+  ].reduce((p, draw) => draw(p, names), plan);
 }
 
 function drawCloud(rng: Rng): Partial<CloudSettings> {

@@ -2,7 +2,14 @@
 import { ANNOTATION } from "../../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
 import { Rng } from "../random.ts";
-import { type Action, passwordSourceName, type Plan, SECRET_CHANGES, type TimedAction } from "./plan.ts";
+import {
+  type Action,
+  keyOf,
+  passwordSourceName,
+  type Plan,
+  SECRET_CHANGES,
+  type TimedAction,
+} from "./plan.ts";
 
 /** Fraction of plans that use connection Secrets. */
 const SHARE = 0.3;
@@ -66,7 +73,21 @@ export function drawPasswordSources(plan: Plan): Plan {
       actions.push({ at: rng.int(0, plan.chaosMs), ...action });
     }
   }
-  return { ...plan, actions: actions.sort((a, b) => a.at - b.at) };
+  return { ...plan, actions: separateTenants(actions.sort((a, b) => a.at - b.at)) };
+}
+
+/**
+ * Gives the next tenant of a recreated namespace its own passwords. The oracles cannot tell a password that two
+ * tenants chose from one that leaked.
+ */
+function separateTenants(sorted: readonly TimedAction[]): TimedAction[] {
+  const recreatedAt = new Map<string, number>();
+  return sorted.map((action) => {
+    if (action.do === "recreateNamespace") recreatedAt.set(action.namespace, action.at);
+    if (action.do !== "passwordSource" || action.value === undefined) return action;
+    const since = recreatedAt.get(keyOf(action.name).namespace);
+    return since === undefined ? action : { ...action, value: `${since}-${action.value}` };
+  });
 }
 
 function drawSpec(rng: Rng): ExternalDatabaseSpec {
