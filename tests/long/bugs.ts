@@ -56,6 +56,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     // This scenario asserts nothing about tokens, so it also shows that the oracles check scenarios.
     test: ["tests/scenarios/lifecycle/create_test.ts", "a rejected create backs off"],
   },
+  "a database in use is advised a restore as if it had started empty": {
+    file: "src/resource/conditions/skips.ts",
+    edit: ["forkWarning(ctx, late), ", ""],
+    test: ["tests/scenarios/recovery/timelines_test.ts", "the abandoned successor"],
+  },
   "a kept password is taken from a stale list": {
     file: "src/actor/connection_secret/write.ts",
     edit: ["await client.get(listed.name)", "(await Array.fromAsync(client.list())).find(matches)"],

@@ -179,9 +179,8 @@ function doubtAdvice(ctx: Context, doubts: readonly Doubt[]): string {
     (unlistable || noFolder) && "Ask an administrator to check the class's spec.backups and its conditions.",
     used &&
     `Another cluster has backed up, purged or skipped this database, and may have newer data: ${used}. ` +
-      `${
-        listingAdvice(ctx)
-      } If the database has migrated there, or has just come from there, recover it there.`,
+      `${listingAdvice(ctx)} ` +
+      "If the database has migrated there, or has just come from there, recover it there.",
   ].filter(Boolean).join(" ");
 }
 

@@ -9,7 +9,7 @@ import { skipCommand, unskipCommand } from "../../api/skip_request.ts";
 import { isLeftBehind } from "../../providers/provider.ts";
 import { quote, quoteAll } from "../../util/text.ts";
 import type { Context } from "../context.ts";
-import type { LostDatabase } from "../model/lost_databases.ts";
+import { type LostDatabase, predates } from "../model/lost_databases.ts";
 import { isNamed, type Skippable } from "../model/skips.ts";
 import { backupsOf } from "../queries/backups.ts";
 import { presentDatabase } from "../queries/observation.ts";
@@ -51,7 +51,17 @@ function backupsFound(ctx: Context): ConditionValue | undefined {
   if (late.length === 0) return undefined;
   const cause = "Another database with this namespace and name has backups, but is on no listed server.";
   const advice = lostBackupAdvice(ctx, late) ?? backupObstacle(ctx, late);
-  return undecided(ctx, [cause, advice, otherClusters(late)].filter(Boolean).join(" "), late);
+  const sentences = [cause, forkWarning(ctx, late), advice, otherClusters(late)];
+  return undecided(ctx, sentences.filter(Boolean).join(" "), late);
+}
+
+/** A database that is older than the other's backups did not start empty in its place, so it may have the newer rows. */
+function forkWarning(ctx: Context, late: readonly LostDatabase[]): string | undefined {
+  const database = presentDatabase(ctx);
+  const series = late.flatMap((lost) => lost.series);
+  if (database === undefined || series.some((each) => predates(each, database))) return undefined;
+  return "Both existed at the same time, so the history has forked. " +
+    "Restore only if the applications last used the other one.";
 }
 
 function lostBackupAdvice(ctx: Context, late: readonly LostDatabase[]): string | undefined {
@@ -63,10 +73,8 @@ function lostBackupAdvice(ctx: Context, late: readonly LostDatabase[]): string |
   if (newest?.outcome !== "chosen") return whyNoRecoveryPoint(ctx, newest) ?? READING_BACKUPS;
   const { point } = newest;
   const caveat = point.empty ? " That backup is empty, and so are the others." : "";
-  return `To replace this resource's data with that of ${point.dataTime}, run "${
-    restoreCommand(object, point)
-  }".` +
-    caveat;
+  const command = restoreCommand(object, point);
+  return `To replace this resource's data with that of ${point.dataTime}, run "${command}".${caveat}`;
 }
 
 function undecided({ object }: Context, cause: string, earlier: readonly Skippable[]): ConditionValue {

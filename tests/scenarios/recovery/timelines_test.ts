@@ -254,6 +254,29 @@ test(
   },
 );
 
+test(
+  "after failing back, a promoted replica and the abandoned successor are a fork",
+  async (first, regions) => {
+    const second = await start(regions, "second", { bucket: undefined, previousClusters: ["first"] });
+    second.configure({ bucket: "main" });
+    const emptyStart = await run(second, RECOVER, 1, []);
+    assertNotMatch(emptyStart, /forked/);
+    await run(second, restoresIn(emptyStart)[0]!, 0, [1]);
+    await second.backUp(2);
+    await first.backUp(3);
+    for (const region of [first, second]) region.halt();
+    const third = regions.add("third", { previousClusters: ["first"] });
+    third.mirror(first);
+    await third.resume();
+    await third.apply();
+    third.configure({ previousClusters: ["first", "second"] });
+    assertStringIncludes(await run(third, RECOVER, 1, [1, 3]), "Restore only if");
+    await followSkipAdvice(third);
+    await third.run(SWEEP);
+    await run(third, RECOVER, 0, [1, 3]);
+  },
+);
+
 test("only a person chooses a backup that is dated in the future", async (first) => {
   await first.backUpMisdated(2);
   await run(first, LATEST, 1, [1, 2]);

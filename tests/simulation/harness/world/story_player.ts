@@ -187,11 +187,12 @@ export class StoryPlayer {
     if (output.includes("apply its manifest again")) return await region.apply();
 
     // Only where the message leaves the choice to a person does the administrator use what it knows of the rows.
-    const wanted = this.#oracle.expected(region)?.name;
+    const { name: wanted, rows } = this.#oracle.expected(region) ?? {};
+    const isFork = output.includes("forked");
+    // The live database, such as a promoted replica, can itself be the right end.
+    if (isFork && rows?.every((row) => region.rows?.includes(row))) this.#hasChosen.add(region);
     const commands = restoresIn(output);
-    const known = output.includes("forked")
-      ? commands.find((each) => each.includes(`=${wanted} `))
-      : undefined;
+    const known = isFork ? commands.find((each) => each.includes(`=${wanted} `)) : undefined;
     const named = output.includes("name an older point") && !region.rows?.length
       ? `restore orders --from=${wanted} --yes`
       : undefined;
