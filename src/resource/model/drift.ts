@@ -129,7 +129,7 @@ export function observedInStatus({ observed = {} }: ExternalDatabaseStatus = {})
   return { ...observed, configuration: { settings: Object.fromEntries(settings) } };
 }
 
-/** The fields that are checked for drift, by their name in the spec. A new field needs only a row here. */
+/** The fields that are checked for drift, by their name in the spec. */
 export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
   engine: {
     observed: (database) => database.engine,
