@@ -598,7 +598,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a move ignores a member of the owner role": {
     file: "src/providers/postgres/move/writers.ts",
     edit: ["(login) => !own.includes(login)", "() => false"],
-    test: [WRITERS, "15: one statement"],
+    test: [WRITERS, "one statement lets"],
   },
   "a move ignores a login with a grant to write": {
     file: "src/providers/postgres/move/writers.ts",

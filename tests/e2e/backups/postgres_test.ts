@@ -390,7 +390,7 @@ withLive(
     });
     for (const ended of stopped) assertEquals((await ended()).code, 1);
   },
-  [15, 18],
+  TRANSFER_MAJORS,
 );
 
 withLive(

@@ -173,17 +173,18 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
     return operate(kube);
   }));
   const OLD_ID = (await request(old, "GET", "/api/v1/namespaces/kube-system")).body.metadata.uid;
-  const onBoth = (cases: Record<string, (server: Server) => Promise<void>>) =>
+  const variantServers = LONG ? servers : [servers[0]];
+  const onEach = (chosen: readonly Server[], cases: Record<string, (server: Server) => Promise<void>>) =>
     concurrently(
       t,
       Object.fromEntries(
         Object.entries(cases).flatMap(([name, run]) =>
-          servers.map((server) => [`${name} (${server.engine})`, () => run(server)])
+          chosen.map((server) => [`${name} (${server.engine})`, () => run(server)])
         ),
       ),
     );
 
-  for (const server of LONG ? servers : [servers[0]]) {
+  for (const server of variantServers) {
     await t.step(`after the default class has changed (${server.engine})`, async () => {
       const makeDefault = (chosen: Server) =>
         Promise.all(
@@ -202,7 +203,7 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
     });
   }
 
-  await onBoth({
+  await onEach(servers, {
     async "after a retained resource was deleted, with the same login"(server) {
       const app = await new App(old, server, "kept", { className: `${server.engine}-kept` }).create();
       const login = await app.login();
@@ -230,39 +231,6 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
       await app.follow("A namespace was deleted");
       await app.assertHasData();
       assertEquals((await app.login()).username, username);
-    },
-
-    async "but not if a new namespace skips it, until the class and spec.providerId say so"(
-      server,
-    ) {
-      const className = `${server.engine}-create`;
-      await applyAll(old, [classOf(server, className)]);
-      const app = await new App(old, server, "create", { className }).create();
-      await app.ns.deleteAll();
-      await app.follow("A resource was deleted");
-      await app.assertHasData();
-      const { providerId } = (await app.ns.get(app.name))!.status!;
-      await app.ns.kubectl(`delete namespace ${app.ns.name}`);
-      await app.follow("A resource was deleted");
-      await app.ns.followSkipAdvice(app.name);
-      assertNotEquals((await app.ns.ready(app.name)).status!.providerId, providerId);
-      const events = await app.ns.events(app.name, "DatabaseSkipped");
-      assert(events.some(({ message }) => message.includes(providerId)));
-
-      await app.follow("A namespace was deleted");
-      await app.ns.deleteAll();
-      await app.ns.provision(app.name, {
-        ...app.spec,
-        engine: server.engine,
-        version: server.version,
-        providerId,
-      });
-      await app.assertHasData();
-
-      const matched = await new App(old, server, "matched", app.spec).create();
-      await matched.ns.kubectl(`delete namespace ${matched.ns.name}`);
-      await matched.follow("A resource was deleted");
-      await matched.assertHasData();
     },
 
     async "in a migration, which the application does not notice and which affects no other database"(
@@ -322,6 +290,61 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
       await staying.assertHasData();
     },
 
+    async "in a migration without the Secret, which ends the old access and is not reversed"(server) {
+      const app = await new App(old, server, "sold", { className: `${server.engine}-kept` }).create();
+      const login = await app.login();
+      await using session = await app.connect();
+      const from = app.ns;
+      await app.migrate(next, MIGRATION.replace(/old get secrets .*/, "true"));
+      await app.assertHasData();
+      await assertRefused(session.sql("SELECT n FROM t"), "session ended");
+      await assertRefused(app.connect(login), "login refused");
+
+      const nextId = (await request(next, "GET", "/api/v1/namespaces/kube-system")).body.metadata.uid;
+      await app.ns.deleteAll();
+      await request(old, "PATCH", `${CLASSES}/${app.className}`, {
+        spec: { recovery: { previousClusters: [nextId] } },
+      });
+      app.ns = from;
+      await app.follow("A resource was deleted");
+      await app.waits("taken over");
+    },
+  });
+
+  await onEach(variantServers, {
+    async "but not if a new namespace skips it, until the class and spec.providerId say so"(
+      server,
+    ) {
+      const className = `${server.engine}-create`;
+      await applyAll(old, [classOf(server, className)]);
+      const app = await new App(old, server, "create", { className }).create();
+      await app.ns.deleteAll();
+      await app.follow("A resource was deleted");
+      await app.assertHasData();
+      const { providerId } = (await app.ns.get(app.name))!.status!;
+      await app.ns.kubectl(`delete namespace ${app.ns.name}`);
+      await app.follow("A resource was deleted");
+      await app.ns.followSkipAdvice(app.name);
+      assertNotEquals((await app.ns.ready(app.name)).status!.providerId, providerId);
+      const events = await app.ns.events(app.name, "DatabaseSkipped");
+      assert(events.some(({ message }) => message.includes(providerId)));
+
+      await app.follow("A namespace was deleted");
+      await app.ns.deleteAll();
+      await app.ns.provision(app.name, {
+        ...app.spec,
+        engine: server.engine,
+        version: server.version,
+        providerId,
+      });
+      await app.assertHasData();
+
+      const matched = await new App(old, server, "matched", app.spec).create();
+      await matched.ns.kubectl(`delete namespace ${matched.ns.name}`);
+      await matched.follow("A resource was deleted");
+      await matched.assertHasData();
+    },
+
     async "in a migration of chosen names or an import, after which the manifest in Git still applies"(
       server,
     ) {
@@ -364,26 +387,6 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
         assertEquals((await app.ns.get(name))!.status!.policies, policies);
       }
     },
-
-    async "in a migration without the Secret, which ends the old access and is not reversed"(server) {
-      const app = await new App(old, server, "sold", { className: `${server.engine}-kept` }).create();
-      const login = await app.login();
-      await using session = await app.connect();
-      const from = app.ns;
-      await app.migrate(next, MIGRATION.replace(/old get secrets .*/, "true"));
-      await app.assertHasData();
-      await assertRefused(session.sql("SELECT n FROM t"), "session ended");
-      await assertRefused(app.connect(login), "login refused");
-
-      const nextId = (await request(next, "GET", "/api/v1/namespaces/kube-system")).body.metadata.uid;
-      await app.ns.deleteAll();
-      await request(old, "PATCH", `${CLASSES}/${app.className}`, {
-        spec: { recovery: { previousClusters: [nextId] } },
-      });
-      app.ns = from;
-      await app.follow("A resource was deleted");
-      await app.waits("taken over");
-    },
   });
 
   const lost = new Map(
@@ -411,7 +414,7 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
   );
   await Promise.all(operators.map((each) => each.end()));
   const nextOperator = operate(next);
-  await onBoth({
+  await onEach(servers, {
     async "after the cluster was lost, but not from under a client without its Secret"(server) {
       const [idle, busy, forgotten] = lost.get(server)!;
       const secret = await busy!.app.savedSecret();
@@ -444,7 +447,7 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
     },
   });
 
-  await onBoth({
+  await onEach(servers, {
     async "but not from under a client with a Secret whose password is outdated"(server) {
       const { app, outdated, login } = rotated.get(server)!;
       await using _session = await app.connect(login);

@@ -42,11 +42,11 @@ for (const [name, body] of Object.entries({ ...SLOW_LOGIN_TESTS, ...SLOW_USER_TE
 }
 
 onFastEngine("the operator manages the users of a resource", (f) => managesUsers(shared(f)));
-onEachEngine("passwords come from the tenant's Secret", (f) => takesChosenPasswords(shared(f)));
+onFastEngine("passwords come from the tenant's Secret", (f) => takesChosenPasswords(shared(f)));
 
 if (LONG) {
   onEachEngine(
-    "no login fails through five rotations while the operator is killed",
+    "no login fails through rotations while the operator is killed",
     (f) => rotatesWithoutFailedLogins(shared(f)),
   );
 }

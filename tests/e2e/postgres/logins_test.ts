@@ -87,7 +87,7 @@ for (const [name, body] of Object.entries(SHARED)) test(name, body);
 test("the operator manages the users of a resource", managesUsers, [18]);
 test("passwords come from the tenant's Secret", takesChosenPasswords, [18]);
 
-test("no login fails through five rotations while the operator is killed", rotatesWithoutFailedLogins);
+test("no login fails through rotations while the operator is killed", rotatesWithoutFailedLogins);
 
 test("an adopted database gets limited logins, and its owner keeps working", async (f, server) => {
   await sql(server, `CREATE ROLE legacy LOGIN PASSWORD 'old' ADMIN "${OPERATOR.user}"`);

@@ -39,11 +39,16 @@ for (const major of MAJORS) {
     );
     await sql(server, "DELETE FROM t", tenant);
     await using session = await hold(server, tenant);
-    await eventually("the vacuum", async () =>
-      (await sql(
-        server,
-        `SELECT 1 FROM pg_stat_activity WHERE datname = '${name}' AND backend_type = 'autovacuum worker'`,
-      )).length > 0, 60_000);
+    await eventually(
+      "the vacuum",
+      async () =>
+        (await sql(
+          server,
+          `SELECT 1 FROM pg_stat_activity WHERE datname = '${name}' AND backend_type = 'autovacuum worker'`,
+        )).length > 0,
+      60_000,
+      100,
+    );
     await provider.delete(id, CALL);
     assertEquals(await session.isOpen(), false);
     assertEquals(await leftovers(server), []);

@@ -15,7 +15,12 @@ import type { CreateRequest } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { LONG } from "../../support/long.ts";
 import { CALL, createRequest } from "../../support/provider_calls.ts";
-import { type PostgresMajor, type PostgresServer, startPostgres } from "../support/postgres.ts";
+import {
+  cheapVerifier,
+  type PostgresMajor,
+  type PostgresServer,
+  startPostgres,
+} from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
 
 /** The operator's role on every server; its password needs escaping in a URL. */
@@ -42,9 +47,10 @@ export function sharedServer(major: PostgresMajor): Promise<PostgresServer> {
 /** Starts a dedicated server and creates the operator's role. */
 export async function newServer(major: PostgresMajor, build?: Build): Promise<PostgresServer> {
   const server = await startPostgres(major, build);
+  const verifier = cheapVerifier(OPERATOR.password);
   await sql(
     server,
-    `CREATE ROLE "${OPERATOR.user}" LOGIN NOINHERIT CREATEDB CREATEROLE PASSWORD '${OPERATOR.password}'`,
+    `CREATE ROLE "${OPERATOR.user}" LOGIN NOINHERIT CREATEDB CREATEROLE PASSWORD '${verifier}'`,
   );
   return server;
 }

@@ -42,11 +42,16 @@ for (const action of ["lock", "adoption by another namespace", "delete"] as cons
         env: { PGOPTIONS: "-c post_auth_delay=100" },
       })
         .then(() => "connected", () => "ended");
-      await eventually("the paused session", async () =>
-        (await sql(
-          server,
-          `SELECT 1 FROM pg_locks JOIN pg_database d ON d.oid = objid WHERE datname = '${database}' AND locktype = 'object'`,
-        )).length > 0);
+      await eventually(
+        "the paused session",
+        async () =>
+          (await sql(
+            server,
+            `SELECT 1 FROM pg_locks JOIN pg_database d ON d.oid = objid WHERE datname = '${database}' AND locktype = 'object'`,
+          )).length > 0,
+        30_000,
+        50,
+      );
       await sql(
         server,
         `ALTER DATABASE ${database} IS_TEMPLATE true CONNECTION LIMIT 0 ALLOW_CONNECTIONS false;
@@ -97,7 +102,7 @@ onSharedServer(
     // Like autovacuum, this locks the database's catalog row at the end, and then waits for the transaction.
     const vacuum = sql(server, "VACUUM t", { database: a.database });
     const waiting = "SELECT 1 FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted";
-    await eventually("the vacuum waits", async () => (await sql(server, waiting)).length > 0);
+    await eventually("the vacuum waits", async () => (await sql(server, waiting)).length > 0, 30_000, 50);
     await provider.undelete.lock(a.id, { owner: a.owner, windowSeconds: WEEK }, CALL);
     await vacuum;
     assertEquals(await outcome(server, { ...b.login, database: a.database }), FORBIDDEN);

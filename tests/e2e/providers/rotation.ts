@@ -223,9 +223,10 @@ export const SLOW_LOGIN_TESTS: typeof LOGIN_TESTS = {
 };
 
 const OVERLAP_MS = 2_000;
+const ROTATIONS = LONG ? 5 : 3;
 
 /**
- * Kills the operator at random points during five password rotations. Meanwhile, a client keeps logging in
+ * Kills the operator at random points during several password rotations. Meanwhile, a client keeps logging in
  * with credentials that it read from the Secret a second earlier. Every attempt must succeed, because old
  * credentials stay valid for `OVERLAP_MS`.
  */
@@ -255,7 +256,7 @@ export async function rotatesWithoutFailedLogins(f: SqlFixture): Promise<void> {
   })();
   const kills = (async () => {
     await cluster.edit("orders", { rotation: { interval: "3s", overlap: `${OVERLAP_MS / 1_000}s` } });
-    for (let rotations = 1; rotations <= 5; rotations++) {
+    for (let rotations = 1; rotations <= ROTATIONS; rotations++) {
       // Usually kill the operator at a random SQL statement, because a kill at a random time rarely
       // interrupts a rotation.
       if (Math.random() < 0.3) await delay(Math.random() * 3_000).then(() => cluster.restart());
@@ -276,7 +277,7 @@ export async function rotatesWithoutFailedLogins(f: SqlFixture): Promise<void> {
   await Promise.all([client, kills]);
 
   assertEquals(failed, []);
-  assert(outdatedLogins >= 5, `only ${outdatedLogins} logins with the previous credentials`);
+  assert(outdatedLogins >= ROTATIONS, `only ${outdatedLogins} logins with the previous credentials`);
   assertEquals(new Set(reads.map(({ credentials }) => credentials.username)).size, 2);
   await cluster.delete("orders");
   assertEquals(await f.leftovers(), []);

@@ -1,6 +1,7 @@
 /** A backup returns to a server that still has the database's roles. Each step starts where the last one ended. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { parseDuration } from "../../../src/api/duration.ts";
+import { LONG } from "../../support/long.ts";
 import { backupsIn, leftBehindIn, replacedDatabasesIn, replacedIn } from "../../support/points.ts";
 import { leftovers, newServer, selectGroupOf, sql } from "../postgres/support.ts";
 import { GATE } from "../support/local_jobs.ts";
@@ -125,11 +126,11 @@ Deno.test("a backup", async (t) => {
   });
 });
 
-Deno.test("a retained database with 300 tables is recovered beside its old one, which never expires", async () => {
+Deno.test("a retained database is recovered beside its old one, which never expires", async () => {
   await using stack = new AsyncDisposableStack();
   const site = await startSite(stack);
   const { ns, rig: { to: home } } = site;
-  const tables = Array.from({ length: 300 }, (_, n) => `t${n}`);
+  const tables = Array.from({ length: LONG ? 300 : 3 }, (_, n) => `t${n}`);
   const inEach = (statement: string, separator = "; ") =>
     tables.map((table) => statement.replace("#", table)).join(separator);
   const rows = async () => (await site.query("shop/late", inEach("TABLE #", " UNION ALL "))).length;
@@ -149,12 +150,12 @@ Deno.test("a retained database with 300 tables is recovered beside its old one, 
 
   await site.edb("recover shared --yes");
   await insert();
-  assertEquals(await rows(), 900);
+  assertEquals(await rows(), 3 * tables.length);
   // Data that was replaced under Retain must not expire when the policy changes later.
   await ns.provision("shop", { ...SHOP, deletionPolicy: "Delete" });
   assertEquals(replacedIn((await ns.get("shop"))!.status)?.map(({ expiresAt }) => expiresAt), [undefined]);
   await site.edb("restore shop --undo --yes");
-  assertEquals(await rows(), 300);
+  assertEquals(await rows(), tables.length);
 });
 
 Deno.test("a returned database is replaced only after it was reopened, and never takes another's name", async () => {

@@ -85,6 +85,8 @@ export async function applyAll(kube: Kube, objects: readonly unknown[], ...flags
     { stdin: asList(objects) },
     "apply",
     "--validate=strict",
+    // Parsing the OpenAPI schema would double the CPU time of an update.
+    "--openapi-patch=false",
     "-f-",
     ...flags,
   );

@@ -44,6 +44,30 @@ export function classReaches(kube: Kube, name: string, type: string, expected: s
   }, timeoutMs).catch((cause) => Promise.reject(waitFailed(what, [found], "", cause)));
 }
 
+/** Tells a poll when to read an object again. Reading it each time costs more CPU time than an idle control plane. */
+function watchChanges(kube: Kube, collection: string, name: string) {
+  const stop = new AbortController();
+  let hasChanged = false;
+  let hasEnded = false;
+  let polls = 0;
+  const path = `${collection}?watch=true&resourceVersion=0&fieldSelector=metadata.name=${name}`;
+  const watching = kube.fetch(path, { signal: stop.signal }).then(async ({ body }) => {
+    for await (const _ of body!) hasChanged = true;
+  }).catch(() => {}).finally(() => hasEnded = true); // Some tests stop the API server.
+  return {
+    isReadDue(): boolean {
+      // A watch stays silent after etcd was restored, so every tenth poll reads anyway.
+      const isDue = polls++ % 10 === 0 || hasChanged || hasEnded;
+      hasChanged = false;
+      return isDue;
+    },
+    [Symbol.asyncDispose]() {
+      stop.abort();
+      return watching;
+    },
+  };
+}
+
 function isCurrent({ metadata, status }: ExternalDatabase): boolean {
   return status?.observedGeneration === metadata.generation;
 }
@@ -165,9 +189,10 @@ export class Namespace {
     what = String(matches),
   ): Promise<ExternalDatabase> {
     let resource: ExternalDatabase | undefined;
+    await using watch = watchChanges(this.kube, this.path, name);
     try {
       await until(`${this.name}/${name}`, async () => {
-        resource = await this.get(name);
+        if (watch.isReadDue()) resource = await this.get(name);
         return resource !== undefined && matches(resource);
       });
     } catch (cause) {

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { createHash, createHmac, pbkdf2Sync, randomBytes } from "node:crypto";
 import { delay } from "@std/async";
 import { type Build, buildOf, installBinaries } from "../../../src/demo/postgres/binaries.ts";
 import { formatVersion } from "../../../src/providers/postgres/catalog/versions.ts";
@@ -54,14 +55,25 @@ export function olderBuild(version = OLDER): Build {
   };
 }
 
+/** Returns a SCRAM verifier with one iteration. The usual 4,096 take a third of a login's CPU time. */
+export function cheapVerifier(password: string): string {
+  const salt = randomBytes(16);
+  const salted = pbkdf2Sync(password, salt, 1, 32, "sha256");
+  const key = (name: string) => createHmac("sha256", salted).update(name).digest();
+  const storedKey = createHash("sha256").update(key("Client Key")).digest("base64");
+  return `SCRAM-SHA-256$1:${salt.toString("base64")}$${storedKey}:${key("Server Key").toString("base64")}`;
+}
+
 /** Returns a folder with the programs in `native`, a new data directory in `data`, and the superuser's `password`. */
 function initialized(build: Build): Promise<string> {
   const flags = ["-U", "admin", "-A", "scram-sha-256", "--no-locale", "-E", "UTF8", "--no-sync"];
-  return prepared("postgres", [build.specifier, ...flags], async (dir) => {
+  return prepared("postgres", [build.specifier, "cheap verifier", ...flags], async (dir) => {
     await installBinaries(build, `${dir}/native`);
-    await Deno.writeTextFile(`${dir}/password`, crypto.randomUUID());
+    const password = crypto.randomUUID();
+    await Deno.writeTextFile(`${dir}/password`, cheapVerifier(password));
     await chown(dir);
     await asServer(`${dir}/native/bin/initdb`, ["-D", `${dir}/data`, `--pwfile=${dir}/password`, ...flags]);
+    await Deno.writeTextFile(`${dir}/password`, password);
   });
 }
 
@@ -147,6 +159,7 @@ async function launch(native: string, dir: string, fixed?: number): Promise<numb
       unix_socket_directories: "",
       fsync: "off",
       full_page_writes: "off",
+      wal_init_zero: "off",
       shared_buffers: "16MB",
       max_connections: 60,
       max_prepared_transactions: 2,

@@ -74,7 +74,7 @@ async function whileWriting(server: PostgresServer, login: Live["login"], work: 
 
 /** The versions for each kind of database. `../plugin/restore_test.ts` restores it on the other. */
 const KINDS = {
-  "generated names": [15, 18],
+  "generated names": [18],
   "chosen names": [18],
   "overlapping logins": [15],
   "an import": [18],
@@ -203,7 +203,7 @@ withLive("a swap that cannot succeed ends no session", async (db, server) => {
   await db.end(request);
   await refusal(db.swap(request));
   assertEquals(await client.sql("TABLE t"), [{ n: 1 }, { n: 2 }]);
-}, [15, 18]);
+}, TRANSFER_MAJORS);
 
 for (const major of [15, 18] as const) {
   Deno.test(`PostgreSQL ${major}: a restore ends a monitor's session, or names the missing grant before it loads`, async () => {
