@@ -15,7 +15,15 @@ import { selfSigned } from "../../support/self_signed.ts";
 import { connect, startMysql } from "../support/mysql.ts";
 import type { Database } from "../../../src/providers/provider.ts";
 import { backgroundPid, isRunning, runOrThrow } from "../support/process.ts";
-import { emptyServer, fixture, type MysqlFixture, onEachEngine, PASSWORD, providerOn } from "./support.ts";
+import {
+  emptyServer,
+  fixture,
+  type MysqlFixture,
+  onEachEngine,
+  onFastEngine,
+  PASSWORD,
+  providerOn,
+} from "./support.ts";
 
 Deno.test("the engine and the release series select a server", async () => {
   const servers = [await emptyServer("mysql"), await emptyServer("mariadb")];
@@ -110,7 +118,7 @@ Deno.test("mysql: partial_revokes works with global privileges", async () => {
   }
 });
 
-onEachEngine(
+onFastEngine(
   "a list page takes five queries, and the pool has at most 8 connections",
   async ({ proxy, provider, create }) => {
     const count = LONG ? 200 : 40;

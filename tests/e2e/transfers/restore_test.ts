@@ -72,7 +72,7 @@ async function whileWriting(server: PostgresServer, login: Live["login"], work: 
   return written;
 }
 
-/** The versions for each kind of database. `../plugin/restore_test.ts` restores it on the other. */
+/** The versions for each kind of database. The long run restores each on both. */
 const KINDS = {
   "generated names": [18],
   "chosen names": [18],
