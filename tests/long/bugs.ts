@@ -61,6 +61,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["forkWarning(ctx, late), ", ""],
     test: ["tests/scenarios/recovery/timelines_test.ts", "the abandoned successor"],
   },
+  "a database is offered for recovery although its restored data has migrated": {
+    file: "src/account/backups/survey.ts",
+    edit: ["[...everywhere, ...successors]", "everywhere"],
+    test: ["tests/scenarios/recovery/timelines_test.ts", "its restored data has migrated"],
+  },
   "a kept password is taken from a stale list": {
     file: "src/actor/connection_secret/write.ts",
     edit: ["await client.get(listed.name)", "(await Array.fromAsync(client.list())).find(matches)"],

@@ -20,7 +20,7 @@ import {
 import { parseTimeline } from "../../backups/timeline.ts";
 import { lastRecovery } from "../../providers/database.ts";
 import { oneLine } from "../../resource/conditions/condition.ts";
-import { pointsIn, unlistedIn } from "../../resource/model/evidence.ts";
+import { pointsIn, restoreTimeIn, unlistedIn } from "../../resource/model/evidence.ts";
 import { predates, reportsLostDatabases } from "../../resource/model/lost_databases.ts";
 import { choosePoint, verdictOf } from "../../resource/model/point_choice.ts";
 import { rfc3339 } from "../../util/clock.ts";
@@ -61,7 +61,9 @@ export function survey(
   let complete = true;
   for (const [databaseKey, series] of Map.groupBy(absent.sort(byPath), ({ databaseKey }) => databaseKey)) {
     const everywhere = catalog.ofDatabase(databaseKey);
-    if (!require(everywhere)) {
+    // Its data went on in the database that it was restored into, so whoever takes that over has the newest.
+    const successors = restoreTimeIn(series) === undefined ? [] : catalog.named(series[0]!);
+    if (!require(everywhere) || !require(successors)) {
       complete = false;
       continue;
     }
@@ -73,7 +75,7 @@ export function survey(
     const withBackups = series.filter(({ lastBackupAt }) => lastBackupAt !== undefined);
     const isDismissed = newest.dismissals.length > 0;
     const problem = inventory.errorOf(databaseKey);
-    const takers = isDismissed ? [] : takersOf(everywhere, clock.now());
+    const takers = isDismissed ? [] : takersOf([...everywhere, ...successors], clock.now());
     takenOver.push(...takers.map((cluster) => ({ cluster, name: keyText(newest) })));
     if (takers.length > 0) continue;
     if (database !== undefined && problem === undefined && (isDismissed || !names.has(keyText(newest)))) {
@@ -113,10 +115,13 @@ function missedSeries({ resources, inventory }: SweepOptions, catalog: Catalog):
   );
 }
 
-function takersOf(series: readonly SeriesContents[], now: number): string[] {
-  const history = { now, points: pointsIn(series.filter(isTrusted)), unlisted: unlistedIn(series) };
-  const verdict = verdictOf(choosePoint(history));
-  return verdict.outcome === "takenOver" ? verdict.by.map(({ cluster }) => cluster) : [];
+/** Returns the unlisted clusters that have taken over any of these series' databases. */
+function takersOf(all: readonly SeriesContents[], now: number): string[] {
+  return [...Map.groupBy(new Set(all), ({ databaseKey }) => databaseKey).values()].flatMap((series) => {
+    const history = { now, points: pointsIn(series.filter(isTrusted)), unlisted: unlistedIn(series) };
+    const verdict = verdictOf(choosePoint(history));
+    return verdict.outcome === "takenOver" ? verdict.by.map(({ cluster }) => cluster) : [];
+  });
 }
 
 /** Returns the clusters that have other timelines of the resources' databases. */

@@ -79,13 +79,11 @@ export function knowsLess(bucket: BucketReport, stored: Verdict): boolean {
 export function backupsStatusOf(
   { survey, missingClusters, folders }: BucketReport,
 ): ClassBackupsStatus | undefined {
-  const takenOver = [...Map.groupBy(survey?.takenOver ?? [], ({ cluster }) => cluster)].map((
-    [cluster, all],
-  ) => ({
-    cluster,
-    count: all.length,
-    names: all.slice(0, MAX_UNRECOVERED).map(({ name }) => name),
-  }));
+  const byCluster = Map.groupBy(survey?.takenOver ?? [], ({ cluster }) => cluster);
+  const takenOver = [...byCluster].map(([cluster, all]) => {
+    const names = [...new Set(all.map(({ name }) => name))];
+    return { cluster, count: names.length, names: names.slice(0, MAX_UNRECOVERED) };
+  });
   return survey && {
     complete: survey.complete,
     unrecoveredCount: survey.unrecovered.length,

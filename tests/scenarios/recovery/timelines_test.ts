@@ -186,6 +186,22 @@ test("a database that has migrated is left to its new cluster", async (first, re
   await run(first, `${RECOVER} ${flag}`, 1);
 });
 
+test(
+  "a returned database is left to the cluster that its restored data has migrated to",
+  async (first, regions) => {
+    const second = await start(regions, "second", { bucket: undefined, previousClusters: ["first"] });
+    second.configure({ bucket: "main" });
+    await run(second, restoresIn(await run(second, RECOVER, 1, []))[0]!, 0, [1]);
+    await second.backUp();
+    await migrateAndLose(second, regions);
+    await first.backUp(3);
+    const output = await run(second, RECOVER, 1);
+    assertNotMatch(output, /apply its manifest|\brm\b/);
+    assertEquals(output.match(/default\/orders/g)?.length, 1, output);
+    await run(second, `${RECOVER} --ignore-cluster=green`, 0);
+  },
+);
+
 test("a database that has migrated to a lost cluster returns once that is listed", async (first, regions) => {
   (await migrateAndLose(first, regions)).halt();
   first.configure({ previousClusters: ["green"] });

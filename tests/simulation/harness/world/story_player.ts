@@ -196,7 +196,9 @@ export class StoryPlayer {
     const named = output.includes("name an older point") && !region.rows?.length
       ? `restore orders --from=${wanted} --yes`
       : undefined;
-    const command = known ?? commands[0] ?? named;
+    // A database that started empty and never had a backup can get only an earlier database's.
+    const [listed] = wanted === undefined ? /(?<=restore --from: )[\w/-]+/.exec(output) ?? [] : [];
+    const command = known ?? commands[0] ?? named ?? (listed && `restore orders --from=${listed} --yes`);
     // After failing back, the database in use is not replaced with the one that the applications have left.
     // Nor is the end that was chosen at a fork replaced with the rejected one.
     const isInUse = (region === this.#active || this.#hasChosen.has(region)) && region.rows !== undefined;
