@@ -24,8 +24,8 @@ Deno.test("values.yaml matches the schema and has a default for every value", ()
       check(child, defaults[key], `${path}${key}.`);
     }
   };
-  // Helm adds `global` when the chart is a dependency of another chart.
-  check(schema, { ...values, global: {} }, "");
+  // These come from a parent chart. A default for `enabled` would override that chart's tags.
+  check(schema, { ...values, global: {}, enabled: true }, "");
 });
 
 /**

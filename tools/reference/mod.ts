@@ -5,6 +5,7 @@
  */
 import { crdsPage } from "./crds.ts";
 import { flagsPage } from "./flags.ts";
+import { helmReadme } from "./helm_readme.ts";
 import { observabilityPage } from "./observability.ts";
 import { pluginPage } from "./plugin.ts";
 import { reasonsPage } from "./reasons.ts";
@@ -26,4 +27,5 @@ export const PAGES: readonly GeneratedPage[] = [
   { path: "docs/reference/crds.md", make: crdsPage },
   { path: "docs/reference/flags.md", make: flagsPage },
   { path: "docs/reference/kubectl-commands.md", make: pluginPage },
+  { path: "deploy/helm/externaldatabase-operator/README.md", make: helmReadme },
 ];

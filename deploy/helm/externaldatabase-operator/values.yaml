@@ -164,7 +164,11 @@ terminationGracePeriodSeconds: 60
 podAnnotations:
   prometheus.io/scrape: "true"
   prometheus.io/port: "8080"
+# Labels for the operator's pods. They cannot replace the label app, which the selectors use.
 podLabels: {}
+
+# Labels for every object and pod, including the Jobs. They replace none of the chart's own labels.
+commonLabels: {}
 
 podDisruptionBudget:
   enabled: true

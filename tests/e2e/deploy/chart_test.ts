@@ -1,5 +1,13 @@
 /** Renders the Helm chart without a cluster. */
-import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { cp } from "node:fs/promises";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertNotMatch,
+  assertObjectMatch,
+  assertStringIncludes,
+} from "@std/assert";
 import { parse, stringify } from "yaml";
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
 import {
@@ -9,6 +17,7 @@ import {
   findKind,
   helm,
   type Manifest,
+  parseManifests,
   renderChart,
   ROOT,
   succeeds,
@@ -203,6 +212,74 @@ Deno.test("the NetworkPolicy allows only scrapes, DNS and HTTPS, and blocks node
   });
 });
 
+const withPod = (objects: Manifest[]) => [...objects, findKind(objects, "Deployment").spec.template];
+const jobLabelsOf = (objects: Manifest[]) =>
+  JSON.parse(podOf(objects).containers[0].env.find(({ name }: Manifest) => name === "EDB_JOB_POD").value)
+    .podLabels;
+
+Deno.test("every object and pod has the standard labels and commonLabels", async () => {
+  const objects = await renderChart(
+    exampleValues("everything"),
+    "--set=renderNamespace=true,namespaces={team-a},access.classReaders={teams}",
+  );
+  for (const { metadata } of withPod(objects)) {
+    assertObjectMatch(metadata.labels, {
+      "app.kubernetes.io/name": NAME,
+      "app.kubernetes.io/instance": NAME,
+      "app.kubernetes.io/version": OPERATOR_VERSION,
+      "app.kubernetes.io/managed-by": "Helm",
+      "helm.sh/chart": `${NAME}-${OPERATOR_VERSION}`,
+      "cost-center": "42",
+    });
+  }
+  assertEquals(jobLabelsOf(objects), { "cost-center": "42", team: "platform" });
+});
+
+Deno.test("commonLabels replace no other label, and podLabels break no selector", async () => {
+  const keys = withPod(everything).flatMap(({ metadata }) => Object.keys(metadata.labels));
+  const commonLabels = { ...Object.fromEntries(keys.map((key) => [key, "other"])), "cost-center": "42" };
+  // Parsing fails on a duplicate key.
+  const objects = await renderChart(
+    exampleValues("everything"),
+    `--set-json=commonLabels=${JSON.stringify(commonLabels)}`,
+    "--set=podLabels.app=other",
+  );
+  for (const [index, { metadata, spec }] of withPod(objects).entries()) {
+    const before = withPod(everything)[index];
+    assertObjectMatch(metadata.labels, before.metadata.labels);
+    assertEquals(spec?.selector, before.spec?.selector);
+  }
+  // A Deployment's selector is immutable, so another one would fail every upgrade.
+  assertEquals(findKind(objects, "Deployment").spec.selector, { matchLabels: { app: NAME } });
+  const { team, "app.kubernetes.io/instance": instance } = jobLabelsOf(objects);
+  assertEquals([team, instance], ["platform", undefined]);
+});
+
+Deno.test("the chart works as a dependency with a condition, global values and an alias", async () => {
+  await using parent = await tempDirectory();
+  await cp(CHART, `${parent.path}/charts/${NAME}`, { recursive: true });
+  const dependencies = [{
+    name: NAME,
+    version: OPERATOR_VERSION,
+    alias: "my_DB",
+    condition: "my_DB.enabled",
+  }];
+  await Deno.writeTextFile(
+    `${parent.path}/Chart.yaml`,
+    stringify({ apiVersion: "v2", name: "platform", version: "1.0.0", dependencies }),
+  );
+  const render = async (values: string) =>
+    parseManifests(await succeeds(helm(["template", "platform", parent.path, "--set", values])));
+  assertEquals(await render("my_DB.enabled=false"), []);
+
+  const objects = await render("my_DB.enabled=true,global.region=eu");
+  assertEquals(findKind(objects, "Deployment").metadata.name, "platform-my-db");
+  // The guides use these names, which also keep Helm from installing a second operator.
+  const clusterNames = (all: Manifest[]) =>
+    all.filter(({ metadata }) => !metadata.namespace).map(({ metadata }) => metadata.name);
+  assertEquals(clusterNames(objects), clusterNames(await renderChart()));
+});
+
 /** Invalid arguments of `--set`, and the value that the error must name. */
 const INVALID_VALUES = {
   "provider=azure": "provider",
@@ -243,5 +320,9 @@ Deno.test("the packaged chart renders the same objects, including the CRDs", asy
   await succeeds(helm(["package", CHART, "--destination", dir]));
   const rendered = await succeeds(helm(["template", `${dir}/${NAME}-${OPERATOR_VERSION}.tgz`]));
   assertEquals(rendered, await succeeds(helm(["template", CHART])));
+  assertStringIncludes(
+    await succeeds(helm(["show", "readme", `${dir}/${NAME}-${OPERATOR_VERSION}.tgz`])),
+    "commonLabels",
+  );
   assertStringIncludes(rendered, "name: externaldatabases.crd.my.domain");
 });

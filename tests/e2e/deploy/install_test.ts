@@ -1,5 +1,12 @@
 /** Installs, upgrades and removes the manifests on a real API server. No pods run. */
-import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertNotMatch,
+  assertRejects,
+  assertStringIncludes,
+} from "@std/assert";
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import {
@@ -148,6 +155,13 @@ Deno.test("installing with Helm", async (t) => {
     assert(!await hasOldColumn());
     assertEquals(await admin.ok(`get deployment ${NAME} -n ${SYSTEM} -o jsonpath={.spec.replicas}`), "3");
     assert(await read(kube, "default", "orders"));
+  });
+  await step("the notes of an upgrade follow its values, and do not ask for a first class", async () => {
+    const values = "connectionSecrets.scope=none,tls.secretName=tls,crds.install=false,crds.keep=false";
+    const output = await succeeds(release("upgrade", CHART, "--dry-run=client", "-o=json", "--set", values));
+    const { notes } = JSON.parse(output).info;
+    assertStringIncludes(notes, `${NAME}-connections`);
+    assertNotMatch(notes, /set-up-server|http:|crds\.keep/);
   });
   await step("the commands in the notes select the leader's pod", async () => {
     const notes = await succeeds(

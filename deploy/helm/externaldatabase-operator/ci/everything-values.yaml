@@ -64,6 +64,7 @@ topologySpreadConstraints: []
 terminationGracePeriodSeconds: 90
 podAnnotations: {}
 podLabels: { team: platform }
+commonLabels: { cost-center: "42" }
 podDisruptionBudget: { maxUnavailable: 50% }
 networkPolicy:
   enabled: true

@@ -1,5 +1,6 @@
+{{/* In a dependency with an alias, .Chart.Name is that alias, which can have capitals and underscores. */}}
 {{- define "edb.fullname" -}}
-{{- $name := default .Chart.Name .Values.nameOverride -}}
+{{- $name := default (.Chart.Name | lower | replace "_" "-") .Values.nameOverride -}}
 {{- if .Values.fullnameOverride -}}
 {{- .Values.fullnameOverride | trunc 63 | trimSuffix "-" -}}
 {{- else if contains $name .Release.Name -}}
@@ -11,7 +12,7 @@
 
 {{/* The name of cluster-scoped objects. All cluster-wide releases share it, so Helm refuses to install a second one. */}}
 {{- define "edb.clusterName" -}}
-{{- if .Values.namespaces }}{{ include "edb.fullname" . }}{{ else }}{{ .Chart.Name }}{{ end -}}
+{{- if .Values.namespaces }}{{ include "edb.fullname" . }}{{ else }}externaldatabase-operator{{ end -}}
 {{- end -}}
 
 {{- define "edb.jobNamespace" -}}
@@ -26,6 +27,9 @@
 {{- if $value }}{{ $_ := set $pod $key $value }}{{ end -}}
 {{- end -}}
 {{- with concat .Values.jobs.pullSecrets .Values.image.pullSecrets | uniq }}{{ $_ := set $pod "pullSecrets" . }}{{ end -}}
+{{- /* Argo CD can track objects by the instance label, and would prune a Job that has it. */ -}}
+{{- $common := omit (.Values.commonLabels | default dict) "app.kubernetes.io/instance" -}}
+{{- with mergeOverwrite $common (.Values.jobs.podLabels | default dict) }}{{ $_ := set $pod "podLabels" . }}{{ end -}}
 {{- toJson $pod -}}
 {{- end -}}
 
@@ -33,13 +37,28 @@
 {{- .Values.serviceAccount.name | default (include "edb.fullname" .) -}}
 {{- end -}}
 
-{{- define "edb.labels" -}}
+{{- define "edb.standardLabels" -}}
 app.kubernetes.io/name: externaldatabase-operator
 app.kubernetes.io/part-of: externaldatabase
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." }}
+{{- end -}}
+
+{{/* The labels of an object. Takes a list of the root context and any maps of further labels, of which the last wins. */}}
+{{- define "edb.labelsWith" -}}
+{{- $root := first . -}}
+{{- $standard := include "edb.standardLabels" $root | fromYaml -}}
+{{- $labels := dict -}}
+{{- range concat (list $root.Values.commonLabels $standard) (rest .) -}}
+{{- $labels = mergeOverwrite $labels (. | default dict) -}}
+{{- end -}}
+{{- toYaml $labels -}}
+{{- end -}}
+
+{{- define "edb.labels" -}}
+{{- include "edb.labelsWith" (list .) -}}
 {{- end -}}
 
 {{- define "edb.subjects" -}}

@@ -5,8 +5,7 @@ kind: ClusterRole
 metadata:
   name: externaldatabase-view
   labels:
-    {{- include "edb.labels" . | nindent 4 }}
-    rbac.authorization.k8s.io/aggregate-to-view: "true"
+    {{- include "edb.labelsWith" (list . (dict "rbac.authorization.k8s.io/aggregate-to-view" "true")) | nindent 4 }}
 rules:
   - apiGroups: [crd.my.domain]
     resources: [externaldatabases]
@@ -21,9 +20,8 @@ kind: ClusterRole
 metadata:
   name: externaldatabase-edit
   labels:
-    {{- include "edb.labels" . | nindent 4 }}
-    rbac.authorization.k8s.io/aggregate-to-edit: "true"
-    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+    {{- $aggregation := dict "rbac.authorization.k8s.io/aggregate-to-edit" "true" "rbac.authorization.k8s.io/aggregate-to-admin" "true" }}
+    {{- include "edb.labelsWith" (list . $aggregation) | nindent 4 }}
 rules:
   - apiGroups: [crd.my.domain]
     resources: [externaldatabases]

@@ -1,10 +1,10 @@
 {{- if .Values.crds.install }}
+{{- $metadata := printf "metadata:\n  labels:%s" (include "edb.labels" . | nindent 4) }}
+{{- if .Values.crds.keep }}
+{{- $metadata = print $metadata "\n  annotations:\n    helm.sh/resource-policy: keep" }}
+{{- end }}
 {{- range $path, $_ := .Files.Glob "files/crds/*.yaml" }}
 ---
-{{- $text := $.Files.Get $path }}
-{{- if $.Values.crds.keep }}
-{{- $text = regexReplaceAll "(?m)^metadata:$" $text "metadata:\n  annotations:\n    helm.sh/resource-policy: keep" }}
-{{- end }}
-{{ $text }}
+{{ regexReplaceAllLiteral "(?m)^metadata:$" ($.Files.Get $path) $metadata }}
 {{- end }}
 {{- end }}

@@ -20,10 +20,7 @@ spec:
   template:
     metadata:
       labels:
-        app: {{ $fullname }}
-        {{- with .Values.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "edb.labelsWith" (list . .Values.podLabels (dict "app" $fullname)) | nindent 8 }}
       annotations:
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}

@@ -1,14 +1,15 @@
 {{- if .Values.jobs.enabled }}
 {{- $namespace := include "edb.jobNamespace" . }}
-{{- $labels := printf "%s\napp.kubernetes.io/component: jobs" (include "edb.labels" .) | nindent 4 }}
+{{- $component := dict "app.kubernetes.io/component" "jobs" }}
+{{- $labels := include "edb.labelsWith" (list . $component) | nindent 4 }}
 # The Jobs that transfer data run here. Whoever can create a Job can use every Secret and ServiceAccount
 # of its namespace, so this one holds nothing else.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: {{ $namespace }}
-  labels: {{- $labels }}
-    pod-security.kubernetes.io/enforce: restricted
+  labels:
+    {{- include "edb.labelsWith" (list . $component (dict "pod-security.kubernetes.io/enforce" "restricted")) | nindent 4 }}
   annotations:
     # A reinstallation would fail while the namespace is terminating.
     helm.sh/resource-policy: keep

@@ -7,10 +7,7 @@ metadata:
   name: {{ $fullname }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "edb.labels" . | nindent 4 }}
-    {{- with .Values.serviceMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "edb.labelsWith" (list . .Values.serviceMonitor.labels) | nindent 4 }}
 spec:
   selector:
     matchLabels:
@@ -34,10 +31,7 @@ metadata:
   name: {{ $fullname }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "edb.labels" . | nindent 4 }}
-    {{- with .Values.prometheusRule.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "edb.labelsWith" (list . .Values.prometheusRule.labels) | nindent 4 }}
 spec:
   {{- $limit := printf "(%s * 1024 * 1024)" (include "edb.memoryLimit" .) }}
   {{- .Files.Get "files/alerts.yaml" | replace "(512 * 1024 * 1024)" $limit | nindent 2 }}
@@ -50,10 +44,7 @@ metadata:
   name: {{ $fullname }}-dashboard
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "edb.labels" . | nindent 4 }}
-    {{- with .Values.grafanaDashboard.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "edb.labelsWith" (list . .Values.grafanaDashboard.labels) | nindent 4 }}
 data:
   externaldatabase-operator.json: |
     {{- .Files.Get "files/dashboard.json" | nindent 4 }}

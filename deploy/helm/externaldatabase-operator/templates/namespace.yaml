@@ -4,6 +4,6 @@ kind: Namespace
 metadata:
   name: {{ .Release.Namespace }}
   labels:
-    pod-security.kubernetes.io/enforce: restricted
-    pod-security.kubernetes.io/warn: restricted
+    {{- $security := dict "pod-security.kubernetes.io/enforce" "restricted" "pod-security.kubernetes.io/warn" "restricted" }}
+    {{- include "edb.labelsWith" (list . $security) | nindent 4 }}
 {{- end }}

@@ -6,8 +6,7 @@ metadata:
   name: {{ $fullname }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "edb.labels" . | nindent 4 }}
-    app: {{ $fullname }}
+    {{- include "edb.labelsWith" (list . (dict "app" $fullname)) | nindent 4 }}
 spec:
   # Headless, because the leader and the standby report different metrics and must be scraped separately.
   clusterIP: None
