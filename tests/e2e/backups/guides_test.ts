@@ -8,6 +8,7 @@ import { eventually } from "../../support/eventually.ts";
 import { startOperator } from "../../support/operator_process.ts";
 import { backupsIn } from "../../support/points.ts";
 import { tempDirectory } from "../../unit/cli/support.ts";
+import { ProductionFiles } from "../docs/production_files.ts";
 import { Reader } from "../docs/reader.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { installCrd } from "../support/crd.ts";
@@ -78,7 +79,7 @@ Deno.test("the guides to backups work", async (t) => {
     return status?.conditions?.find(({ type }) => type === "BackupsReady")?.message.match(/"(aws .*)"/)?.[1];
   };
 
-  const secret = { namespace: ns.name, name: "servers" };
+  const secret = { namespace: ns.name, name: "postgres-servers" };
   await applyAll(kube, [
     { apiVersion: "v1", kind: "Secret", metadata: secret, stringData: { servers: server.urlOf(OPERATOR) } },
     classManifest("postgres", { provider: "postgres", credentialsSecretRef: secret }),
@@ -87,12 +88,13 @@ Deno.test("the guides to backups work", async (t) => {
   await reader.query("CREATE TABLE orders AS SELECT 1");
 
   await step("turn backups on, and rotate the key", async () => {
+    const files = await ProductionFiles.copyTo(directory, { bucket: bucket.name });
     await reader.follow(SET_UP, "Turn backups on");
     await settles("orders", isVerified);
     await settles("spare", (status) => backupsIn(status)?.[0]?.empty);
-    await reader.follow(SET_UP, "Let trials load the rows", { FREE_GB: "20", WAL_GB: "1" });
+    await files.replace("class", "# verifyMaxSizeGb: SIZE", "verifyMaxSizeGb: 4");
+    await reader.follow(SET_UP, "Let trials load the rows");
     await settles("orders", (status) => backupsIn(status)?.[0]?.trial === "Full");
-    await reader.follow(SET_UP, "Keep a year of backups");
     await reader.follow(SET_UP, "Rotate the key");
   });
 

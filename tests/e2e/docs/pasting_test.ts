@@ -20,6 +20,7 @@ import { installPlugin } from "../support/plugin.ts";
 import { startPostgres } from "../support/postgres.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
+import { ProductionFiles } from "./production_files.ts";
 
 /** The first server's password, which needs escaping in a URL. */
 const PASSWORD = "a b+c/?#@%";
@@ -44,6 +45,7 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
   stack.use(await startDeployed(kube, SYSTEM, NAME));
   const [ns, system] = [new Namespace(kube, "default"), new Namespace(kube, SYSTEM)];
   const cwd = kube.dir;
+  const files = await ProductionFiles.copyTo(cwd);
   const env = {
     ...shellEnv(await installPlugin(cwd), dirname(kube.kubectlBin)),
     KUBECONFIG: kube.kubeconfig,
@@ -80,7 +82,8 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
       assertEquals(await defaults(), "postgres");
 
       // The names are taken, and the waits would pass because of the existing resources.
-      await fails(create!.replace("sizeGb: 20", "sizeGb: 30"));
+      await files.replace("database", "sizeGb: 20", "sizeGb: 30");
+      await fails(create!);
       await fails(filledIn);
       assertEquals((await ns.ready("orders")).spec.sizeGb, 20);
     },
@@ -146,6 +149,7 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
         "CREATE ROLE monitor; ALTER ROLE monitor SET search_path = pg_catalog; CREATE ROLE pgbouncer",
       );
       await setParameters({ connectRoles: "monitor" });
+      await files.replace("class", "# connectRoles: ", "connectRoles: monitor,");
       await fails(block!, variables);
       const roles = "SELECT rolname, rolconfig FROM pg_roles WHERE rolname IN ('backup', 'pgbouncer')";
       assertEquals([await listed(), await sql(server, roles)], ["monitor", [{
@@ -218,6 +222,23 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
     await fails(store!, { URL: urlOf(server.port, encodeURIComponent(PASSWORD)) });
     assertEquals(await classSecret(), before);
   });
+  await step(
+    "applying the production files again keeps what other guides have added to the class",
+    async () => {
+      await files.replace("class", "connectRoles:", "# connectRoles:");
+      await ns.kubectl(
+        'patch edbclass postgres --field-manager=edb --type=merge -p {"spec":{"recovery":{"previousClusters":["lost"]}}}',
+      );
+      await setParameters({ identity: "1" });
+      const state =
+        async () => [await ns.kubectl("get edbclass postgres -o jsonpath={.spec}"), await defaults()];
+      const before = await state();
+      for (const flags of ["", "--server-side --force-conflicts"]) {
+        await succeeds(paste(`kubectl apply -k examples/production ${flags}`));
+        assertEquals(await state(), before);
+      }
+    },
+  );
   await step("uninstalling deletes no resource that was not retained", async () => {
     const [, remove] = await blocksOf("install", "Uninstall");
     await fails(remove!);

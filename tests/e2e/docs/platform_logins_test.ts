@@ -14,6 +14,7 @@ import { fixIn } from "../support/managed.ts";
 import { freePorts, run, runOrThrow, startBackground, stopBackground } from "../support/process.ts";
 import { assertFired, forAnHour } from "../support/promtool.ts";
 import { inOrder } from "../support/steps.ts";
+import { ProductionFiles } from "./production_files.ts";
 
 const GUIDE = "docs/tasks/administrator/prepare-for-production.md";
 
@@ -39,6 +40,10 @@ Deno.test("connectRoles lets the platform back up and pool a server", async (t) 
       TOKEN: `db:5432/?X-Sig=${"a%2F".repeat(200)}`,
     },
   };
+  const files = await ProductionFiles.copyTo(cluster.dir);
+  await files.replace("class", "name: postgres-servers", "name: account");
+  await files.replace("class", "name: postgres", "name: production");
+  await files.uncomment("class", "connectRoles");
   const guide = (await read(GUIDE)).replaceAll("edbclass postgres", "edbclass production")
     .replaceAll("externaldatabase-system patch secret postgres-servers", "default patch secret account");
   const follow = (heading: string) =>

@@ -20,6 +20,7 @@ import { installPlugin } from "../support/plugin.ts";
 import { startPostgres } from "../support/postgres.ts";
 import { inOrder } from "../support/steps.ts";
 import { addTenants } from "../support/tenants.ts";
+import { ProductionFiles } from "./production_files.ts";
 import {
   createAndConnect,
   deleteAndUndo,
@@ -64,6 +65,7 @@ Deno.test("the administrator's and the developer's guides work one after another
   ]);
   const ns = new Namespace(kube, "default");
   const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
+  const files = await ProductionFiles.copyTo(directory, { version: "15" });
   const env = {
     ...shellEnv(await installPlugin(directory), dirname(kube.kubectlBin), dirname(await helmBinary())),
     KUBECONFIG: kube.kubeconfig,
@@ -78,7 +80,6 @@ Deno.test("the administrator's and the developer's guides work one after another
   // Only versions, addresses and passwords are filled in. Every name stays as printed.
   const reader = new Reader({ directory, env }, (text) =>
     text.replace(/(?<="|PostgreSQL )16/g, "15")
-      .replace("REGISTRY", "registry.example")
       .replace("=HOST", `=127.0.0.1 --from-literal=port=${server.port}`)
       .replace(/(?<=[=:])PASSWORD/g, PASSWORD)
       .replaceAll("db1.example.com:5432", `127.0.0.1:${server.port}`)
@@ -130,6 +131,7 @@ Deno.test("the administrator's and the developer's guides work one after another
   await step("prepare for production", async () => {
     await reader.follow(PRODUCTION, "Set limits");
     await sql(server, await blockWith("docs/reference/postgres.md", "REVOKE"));
+    await files.uncomment("class", "connectRoles");
     await reader.follow(PRODUCTION, "Let your own roles connect");
     const closed = "SELECT 1 FROM pg_database WHERE NOT has_database_privilege('backup', oid, 'CONNECT')";
     await until("the backup role can connect", async () => (await sql(server, closed)).length === 0);
@@ -138,14 +140,14 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(PRODUCTION, "Log in with a short-lived token");
 
     await sql(newer, createLogin);
-    const [createRoles] = (await blockWith(PRODUCTION, "CREATE ROLE")).split("ROLES=");
+    const [createRoles] = (await blockWith(PRODUCTION, "CREATE ROLE")).split("kubectl apply");
     await reader.run(`ADMIN_URI='${newer.url}'\n${createRoles}true`);
     await reader.follow(PRODUCTION, "Add a server");
     assertEquals(await reader.query("SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user"), "20");
 
-    const values = await blockWith(PRODUCTION, "serviceMonitor");
+    await files.uncomment("values", "serviceMonitor", "prometheusRule", "grafanaDashboard");
     assertStringIncludes(
-      await reader.run(`helm template deploy/helm/${NAME} -f - <<EOF\n${values}EOF`),
+      await reader.run(`helm template deploy/helm/${NAME} -f examples/production/values.yaml`),
       "kind: PrometheusRule",
     );
   });

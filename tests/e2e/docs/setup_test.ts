@@ -19,6 +19,7 @@ import { startPostgres } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { LONG } from "../../support/long.ts";
+import { ProductionFiles } from "./production_files.ts";
 
 const SETUP = await read("docs/tasks/administrator/set-up-server.md");
 const IMPORT = await readSection("docs/tasks/administrator/import.md", "Import a database");
@@ -57,6 +58,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
   const kube = stack.use(await startKube());
   const ns = new Namespace(kube, "default");
   const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
+  await ProductionFiles.copyTo(directory);
   const path = shellEnv(
     await installPlugin(directory),
     dirname(await findBinary("kubectl")),
@@ -99,10 +101,10 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     }
     await retry(name);
   }
-  const [local, withHelm, moveSecret] = blocks(SETUP, "shell");
+  const [local, withHelm, , moveSecret] = blocks(SETUP, "shell");
   const trial = stack.use(new AsyncDisposableStack());
   async function install() {
-    await run(withHelm!.replace(/^docker .*/, "").replace("REGISTRY", "registry.example"));
+    await run(withHelm!.replace(/^docker .*/, ""));
     stack.use(await startDeployed(kube, SYSTEM, NAME));
   }
 

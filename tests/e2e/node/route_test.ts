@@ -1,11 +1,12 @@
 /** Follows the administrator's guides in order, in real pods, and restarts an application after each. */
 import { dirname } from "node:path";
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { shellEnv, startShell } from "../../docs/run.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { checkOut, shellEnv, startShell } from "../../docs/run.ts";
 import { blockWith, codeBlocks, read, readSection } from "../../docs/support.ts";
 import { client } from "../deploy/support.ts";
+import { ProductionFiles } from "../docs/production_files.ts";
 import { Reader } from "../docs/reader.ts";
-import { helmBinary, parseManifests, ROOT, succeeds } from "../support/helm.ts";
+import { helmBinary, parseManifests, succeeds } from "../support/helm.ts";
 import { JOB_NAMESPACE, NAME, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
@@ -30,7 +31,6 @@ const S3_ADDRESS = ["172.30.0.2", 9000] as const;
 /** Replaces what the guides ask their reader to replace. The node already has the image. */
 function fillIn(text: string): string {
   return text.replace(/^docker .*/, "")
-    .replace("REGISTRY/", "")
     .replace("=HOST", `=db1.${SYSTEM}.svc`)
     .replace("example.com", `${SYSTEM}.svc`)
     .replace(/(?<=[=:])PASSWORD|(?<=')…/, PASSWORD)
@@ -81,7 +81,9 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     POOLER_PASSWORD: "pooler",
     LOST: first.address,
   };
-  const shell = { directory: ROOT, env };
+  const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
+  const files = await ProductionFiles.copyTo(directory, { bucket: bucket.name, registry: "" });
+  const shell = { directory, env };
   const reader = new Reader(shell, fillIn);
   const createLogin = fillIn(await blockWith(SETUP, "CREATE ROLE"));
   const ordersHas = (path: string) =>
@@ -91,12 +93,19 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     await application.assertWorks();
   };
 
-  await step("set up a server", async () => {
+  await step("set up a server from the files, under a quota that blocks Jobs", async () => {
     await first.sql(createLogin);
     await reader.run(await blockWith(SETUP, "helm install"));
     await settledPods(kube, SYSTEM, NAME);
     await reader.follow(SETUP, "3. Store the login");
+    await admin.ok(`create quota cpu -n ${JOB_NAMESPACE} --hard=limits.cpu=4`);
+    await admin.ok(`wait quota/cpu -n ${JOB_NAMESPACE} --for=jsonpath={.status.hard}`);
+    await reader.run(await blockWith(BACKUPS, "create secret"));
+    await reader.follow(BACKUPS, "Add a lifecycle rule");
+    const { Rules } = await s3.client.getBucketLifecycleConfiguration({ Bucket: bucket.name });
+    assertEquals(Rules![0]!.NoncurrentVersionExpiration, { NoncurrentDays: 30 });
     await reader.follow(SETUP, "4. Create a class and a database");
+    await files.uncomment("class", "annotations");
     // A database that is being updated sees a change of its class only at the next poll, by default after 5 minutes.
     await admin.ok('patch edbclass postgres --type=merge -p {"spec":{"defaults":{"pollInterval":"30s"}}}');
     await application.deploy();
@@ -104,21 +113,18 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     await assertSurvivesRestart();
   });
 
-  await step("set up backups, which does not end while no Job can start", async () => {
-    await admin.ok(`create quota cpu -n ${JOB_NAMESPACE} --hard=limits.cpu=4`);
-    await admin.ok(`wait quota/cpu -n ${JOB_NAMESPACE} --for=jsonpath={.status.hard}`);
-    await reader.follow(BACKUPS, "Turn backups on");
-    await reader.follow(BACKUPS, "Add a lifecycle rule");
-    const { Rules } = await s3.client.getBucketLifecycleConfiguration({ Bucket: bucket.name });
-    assertEquals(Rules![0]!.NoncurrentVersionExpiration, { NoncurrentDays: 30 });
+  await step("the first backup does not end while no Job can start", async () => {
     const blocked = await namespace.reaches("orders", "BackedUp", "False/BackupFailed");
     assertStringIncludes(messageOf(blocked, "BackedUp"), "limits.cpu");
 
+    const waitForBackup = await blockWith(SETUP, "condition=BackedUp");
+    await assertRejects(() => reader.run(waitForBackup.replace("5m", "1s")), Error, "timed out");
     await using backup = startShell(`${await blockWith(BACKUPS, "edb backup")}echo SUCCEEDED`, shell);
     await until("the command names the quota", () => backup.output().includes("limits.cpu"), POD_TIMEOUT_MS);
     await admin.ok(`delete quota cpu -n ${JOB_NAMESPACE}`);
     await backup.finished;
     assertStringIncludes(backup.output(), "SUCCEEDED");
+    await reader.run(waitForBackup);
     await assertSurvivesRestart();
   });
 
@@ -150,7 +156,8 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     "a full trial runs the tenant's code without the bucket's keys, and without an identity",
     async () => {
       await first.sql("CREATE ROLE hold");
-      await reader.follow(BACKUPS, "Let trials load the rows", { FREE_GB: "20", WAL_GB: "1" });
+      await files.replace("class", "# verifyMaxSizeGb: SIZE", "verifyMaxSizeGb: 4");
+      await reader.follow(BACKUPS, "Let trials load the rows");
       const sleepers = "SELECT wait_event FROM pg_stat_activity";
       await until(
         "the trial waits",
@@ -170,6 +177,7 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
   );
 
   await step("prepare for production: a restricted operator lets a namespace go", async () => {
+    await files.uncomment("class", "connectRoles");
     await reader.follow(PRODUCTION, "Let your own roles connect");
     await first.sql(await blockWith("docs/reference/postgres.md", "REVOKE"));
     const team = await Namespace.create(kube);
@@ -181,9 +189,10 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
       POD_TIMEOUT_MS,
     );
     await reader.follow(PRODUCTION, "Back up the server");
-    await reader.follow(PRODUCTION, "Restrict the operator", {
-      HOSTS: `${first.address},${S3_ADDRESS.join(":")}`,
-    });
+    await files.uncomment("values", "connectionSecrets", "classSecrets", "allowNet");
+    await files.replace("values", "HOST:PORT", first.address);
+    await files.replace("values", /BUCKET.*:443/, S3_ADDRESS.join(":"));
+    await reader.follow(PRODUCTION, "Restrict the operator");
     await settledPods(kube, SYSTEM, NAME);
     const access = await admin.run(
       `auth can-i get secrets -n kube-system --as=system:serviceaccount:${SYSTEM}:${NAME}`,
@@ -206,7 +215,7 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     await first.destroy();
     await reader.follow(RECOVER, "Fence the lost server");
     await second.sql(createLogin);
-    const [createRoles] = (await blockWith(PRODUCTION, "CREATE ROLE")).split("ROLES=");
+    const [createRoles] = (await blockWith(PRODUCTION, "CREATE ROLE")).split("kubectl apply");
     await reader.run(`${createRoles}true`, second.env);
     await reader.run(await blockWith(RECOVER, "allowNet"), { NEW: second.address });
     await settledPods(kube, SYSTEM, NAME);
@@ -218,11 +227,13 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     assertEquals(await application.sslmode(), "verify-full");
   });
 
-  await step("backups and restores go on, and their Jobs leave nothing", async () => {
+  await step("after another sync, backups and restores go on, and their Jobs leave nothing", async () => {
+    await reader.run("kubectl apply -k examples/production");
     await reader.follow(BACKUPS, "Take a backup");
     await application.query("DROP TABLE orders");
     await reader.run("kubectl edb restore orders --from backup/latest --yes");
     await application.assertWorks();
+    await namespace.patch("orders", { spec: { deletionProtection: false } });
     await namespace.deleteAll();
     const isClean = async () => await admin.ok(`get jobs,pods,secrets -n ${JOB_NAMESPACE} -o name`) === "";
     await until("no Job, pod or Secret is left", isClean, POD_TIMEOUT_MS);

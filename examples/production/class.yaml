@@ -1,0 +1,40 @@
+# A PostgreSQL class with backups. Replace BUCKET, and follow docs/tasks/administrator/set-up-server.md.
+#
+# A rebuilt cluster has only what this file says. If a guide patches the class, make the same change here, as for
+# recovery.previousClusters, parameters.identity and grants. Add no empty list for those, which each sync would restore.
+apiVersion: crd.my.domain/v1
+kind: ExternalDatabaseClass
+metadata:
+  name: postgres
+  # For resources without a className. It would displace another default class.
+  # annotations: { db.my.domain/is-default-class: "true" }
+spec:
+  provider: postgres
+  # Keys: host, username and password, and optionally port, sslmode and ca.crt. The key servers replaces all but ca.crt.
+  # The addresses are in the Secret, so applying this file never brings back a server that you have replaced.
+  credentialsSecretRef: { name: postgres-servers }
+  parameters:
+    # Keeps one application from taking all connections. Choose more than any existing or imported database uses.
+    connectionLimit: "20"
+    # Admits your backup job and pooler to each database. Create the roles first.
+    # connectRoles: backup,pgbouncer
+  allowed:
+    # Refuses resources that ask for more, including imports.
+    sizeGb: { max: 100 }
+    # The server gets only a hash of a password that a team chooses, so its own policy does not apply.
+    minPasswordLength: 16
+  recovery:
+    # A re-created namespace gets its databases back. Remove this if another team could reuse the name.
+    namespaceMatch: Name
+  backups:
+    # Keep this URL after a disaster, because a resource that finds no backups starts empty. Give staging another prefix.
+    url: s3://BUCKET/backups
+    # Keys: ageIdentity, AWS_REGION, and either AWS_ROLE_ARN or both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+    # Another service than Amazon S3 also needs AWS_ENDPOINT_URL.
+    secretRef: { name: backups }
+    # Some mistakes are noticed late, so one backup of each month stays for a year, even if its database is deleted.
+    keep: 365d
+    monthlyAfter: 14d
+    # Trials load only the schema, because the rows could fill the server's disk. To choose a size, see
+    # docs/tasks/administrator/set-up-backups.md#let-trials-load-the-rows
+    # verifyMaxSizeGb: SIZE

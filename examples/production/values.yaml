@@ -1,0 +1,17 @@
+# Helm values. Replace the words in capitals, and follow docs/tasks/administrator/set-up-server.md.
+# Whatever you pass with --set later belongs here too, or a rebuilt cluster lacks it.
+
+image:
+  # No image is published yet. For an upgrade, add a new tag.
+  repository: REGISTRY/externaldatabase-operator
+
+# Without these, the operator can read every Secret and reach any host. They need a RoleBinding in each namespace first:
+# docs/tasks/administrator/prepare-for-production.md#restrict-the-operator
+# connectionSecrets: { scope: none }
+# classSecrets: [postgres-servers, backups]
+# allowNet: ["HOST:PORT", "BUCKET.s3.REGION.amazonaws.com:443"]
+
+# The alerts tell you when backups stop. These need the Prometheus Operator.
+# serviceMonitor: { enabled: true }
+# prometheusRule: { enabled: true }
+# grafanaDashboard: { enabled: true }
