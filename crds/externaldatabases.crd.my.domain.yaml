@@ -47,6 +47,10 @@ spec:
           type: string
           jsonPath: .status.conditions[?(@.status!="True")].reason
           description: Reason of the first condition that is not True. Empty if all is well
+        - name: Backup
+          type: date
+          jsonPath: .status.lastBackupAt
+          description: Age of the last backup
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -946,6 +950,11 @@ spec:
                       - kind
                       - dataTime
                   x-kubernetes-list-type: atomic
+                lastBackupAt:
+                  description: When the last backup of this database began. Backups of an earlier database or of another timeline do not count. Unset if none is known.
+                  type: string
+                  format: date-time
+                  maxLength: 64
                 copiedFrom:
                   description: The origin of the copy in spec.restoreFrom.database.
                   type: object

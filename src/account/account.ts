@@ -117,7 +117,13 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
     const link = options.link(this);
     const log = withFields(options.log, { databaseClass: name });
     const scope = new ClassScope(name, () => link.clusterId(), link);
-    const servers = new ServerTracker({ clock, log, resources: link, listener: this });
+    const servers = new ServerTracker({
+      clock,
+      log,
+      client: () => this.client,
+      resources: link,
+      listener: this,
+    });
     const periodMs = () => this.#periodMs;
     this.name = name;
     this.resources = link;

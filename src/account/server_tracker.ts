@@ -11,6 +11,7 @@ import type { ServerView } from "../resource/view.ts";
 import type { Services } from "../telemetry/services.ts";
 import { LONG_AGO } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
+import type { ProviderClient } from "./calls/client.ts";
 import { heldBy } from "./databases/held_databases.ts";
 import type { ListResult } from "./polling/poller.ts";
 import type { AccountResources } from "./resources.ts";
@@ -26,6 +27,8 @@ export interface ServerListener {
 /** Options for a {@linkcode ServerTracker}. */
 export interface ServerTrackerOptions extends Pick<Services, "clock" | "log"> {
   readonly resources: Pick<AccountResources, "own">;
+  /** A function, because the client is created after the tracker. */
+  readonly client: () => ProviderClient;
   readonly listener: ServerListener;
 }
 
@@ -89,9 +92,9 @@ export class ServerTracker {
 
   #review(): void {
     if (this.#reported === undefined) return;
-    const { clock, log, resources, listener } = this.options;
+    const { clock, log, resources, client, listener } = this.options;
     const before = this.#reviewed;
-    const reviewed = closeReplacements(this.#reported, resources.own());
+    const reviewed = closeReplacements(this.#reported, resources.own(), client());
     this.#reviewed = reviewed;
     this.servers = this.#withCounts(reviewed);
     if (equal(before, reviewed)) return;
@@ -128,6 +131,7 @@ export class ServerTracker {
 function closeReplacements(
   servers: readonly ServerStatus[],
   resources: Iterable<ExternalDatabase>,
+  { hasTransfers, databaseClass }: ProviderClient,
 ): readonly ServerStatus[] {
   const listed = new Set(servers.map(({ identity }) => identity));
   const formerAt = new Map<string | undefined, string>();
@@ -140,13 +144,16 @@ function closeReplacements(
   for (const { identity, endpoint, spare } of servers) {
     if (identity === undefined && !spare) formerAt.delete(endpoint);
   }
+  const recovery = hasTransfers
+    ? `run "kubectl edb recover ${databaseClass}"`
+    : "load backups into new resources";
   return servers.map((server) => {
     const former = formerAt.get(server.endpoint);
     if (former === undefined || server.problem !== undefined) return server;
-    const closed = `Server ${server.address} now has the identity ${server.identity}, but resources record ` +
-      `${former}, so nothing is created there. If the data was carried over, or only the operator's records ` +
-      `are lost, an administrator must add identity=${former} to the server's URL. If not, recover those resources from backups, or delete them and set their annotation ` +
-      `${ANNOTATION.abandon} to their UID`;
+    const closed = `Server ${server.address} has a new identity, so nothing is created there. ` +
+      `If its data is lost, an administrator must ${recovery}. ` +
+      `If the data was carried over, or only the operator's records are lost, add identity=${former} to the server's URL instead. ` +
+      `To give up a lost database, delete its resource and set the annotation ${ANNOTATION.abandon} to its UID`;
     return { ...server, closed, takesRecoveries: server.closed === undefined };
   });
 }

@@ -169,6 +169,7 @@ export function customResourceDefinition(): Json {
       column("State", ".status.state"),
       column("Ready", condition("Ready", "status")),
       REASON,
+      column("Backup", ".status.lastBackupAt", "date", { description: "Age of the last backup" }),
       column("Age", ".metadata.creationTimestamp", "date"),
       column(
         "Synced",

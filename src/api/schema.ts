@@ -372,6 +372,9 @@ export const statusSchema = z.object({
   restorePoints: restorePointsSchema.optional().describe(
     "The data that can be restored, oldest first: the latest backups, and what restores, moves and recoveries have taken out of service. Copies are separate resources.",
   ),
+  lastBackupAt: z.string().meta({ format: "date-time" }).optional().describe(
+    "When the last backup of this database began. Backups of an earlier database or of another timeline do not count. Unset if none is known.",
+  ),
   copiedFrom: copiedFromSchema.optional().describe("The origin of the copy in spec.restoreFrom.database."),
   lostProviderId: z.string().max(253).optional().describe(
     "ID of the last database that went missing and was replaced by a new one.",

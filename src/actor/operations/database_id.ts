@@ -284,8 +284,10 @@ export async function clearId(run: OperationRun): Promise<void> {
     finalSnapshot: undefined,
     observed: undefined,
     restorePoints: withPoints(object.status, { replaced: [] }),
+    lastBackupAt: undefined,
     ...(lost && { lostProviderId: lost }),
     internal: {
+      lastBackupAt: undefined,
       previousIdentifier: undefined,
       deletingProviderId: undefined,
       observeOnly: undefined,

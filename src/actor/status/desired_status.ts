@@ -32,7 +32,7 @@ import { skipRecord } from "../../resource/model/skips.ts";
 import { grantedAccess } from "../../resource/model/users.ts";
 import { desiredSpec, requestedId, specOf, specProblem } from "../../resource/model/spec.ts";
 import { openAttempts } from "../../resource/model/update_attempts.ts";
-import { lastBackupAt } from "../../resource/queries/backup_times.ts";
+import { lastBackupAt, lastBackupIn } from "../../resource/queries/backup_times.ts";
 import { backupsStatus } from "../../resource/queries/backups.ts";
 import { bindingStatus } from "../../resource/queries/connection_secret.ts";
 import { isReadDue, mayBeShown, presentDatabase } from "../../resource/queries/observation.ts";
@@ -258,6 +258,9 @@ function setRestorePoints(status: Draft, ctx: Context): void {
     : undefined;
   if (unlisted !== undefined) status.internal.lastBackupAt = unlisted;
   else drop(status.internal, "lastBackupAt");
+  const backedUpAt = lastBackupIn(ctx, status);
+  if (backedUpAt !== undefined) status.lastBackupAt = backedUpAt;
+  else drop(status, "lastBackupAt");
   const [last, latest] = [lastBackupStatus(ctx), latestBackupStatus(ctx, backups.at(-1)?.name)];
   if (last !== undefined) status.internal.lastBackup = last;
   else drop(status.internal, "lastBackup");

@@ -25,6 +25,9 @@ export interface FleetRow {
   readonly used?: string | undefined;
   /** The `WithinQuota` condition, while it is False. */
   readonly overQuota?: RowCondition | undefined;
+  readonly lastBackupAt?: string | undefined;
+  /** The `BackedUp` condition, unless it is True. */
+  readonly notBackedUp?: RowCondition | undefined;
   readonly state: string;
   /** Full state value, such as `Available.inSync`. */
   readonly detail?: string | undefined;
@@ -98,9 +101,15 @@ export function isDown({ state, ready, reason }: FleetRow): boolean {
 export function rowCondition(row: FleetRow): RowCondition {
   const ready = { status: row.ready, reason: row.reason, message: row.message };
   const urgent = row.attention && !isDown(row)
-    ? [ready, row.synced, row.overQuota].find((each) => each && needsUserAction(each.reason))
+    ? [ready, row.synced, row.overQuota, row.notBackedUp].find((each) => each && needsUserAction(each.reason))
     : undefined;
   return urgent ?? primaryCondition(ready, row.synced);
+}
+
+/** Returns whether a database has a backup and, if so, whether `BackedUp` is True. */
+export function backupStanding({ lastBackupAt, notBackedUp }: FleetRow): "ok" | "problem" | "none" {
+  if (lastBackupAt === undefined) return "none";
+  return notBackedUp === undefined ? "ok" : "problem";
 }
 
 /** Compares strings by code unit, independent of the locale. */

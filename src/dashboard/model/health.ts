@@ -13,7 +13,7 @@ export const HEALTH = {
   replaced: { key: "replaced", rank: 2, label: "Replaced", tone: "danger" },
   blocked: { key: "blocked", rank: 3, label: "Blocked", tone: "warning" },
   warning: { key: "warning", rank: 4, label: "Warning", tone: "warning" },
-  waiting: { key: "waiting", rank: 5, label: "Not ready", tone: "neutral" },
+  waiting: { key: "waiting", rank: 5, label: "In progress", tone: "neutral" },
   ready: { key: "ready", rank: 6, label: "Ready", tone: "success" },
 } as const;
 

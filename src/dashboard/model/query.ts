@@ -5,7 +5,7 @@
  */
 import { isIn } from "../../statechart/path.ts";
 import type { DatabaseList } from "./responses.ts";
-import { compare, type FleetRow, type KeptRow, rowCondition, sourceKey } from "./fleet.ts";
+import { backupStanding, compare, type FleetRow, type KeptRow, rowCondition, sourceKey } from "./fleet.ts";
 import { healthOf, isProblem } from "./health.ts";
 
 /** Default page size. */
@@ -13,7 +13,7 @@ export const DEFAULT_LIMIT = 200;
 const MAX_LIMIT = 1_000;
 
 /** The available sort orders. */
-export const SORTS = ["attention", "name", "state", "next", "age"] as const;
+export const SORTS = ["attention", "name", "state", "backup", "next", "age"] as const;
 /** A sort order. */
 export type Sort = (typeof SORTS)[number];
 
@@ -29,15 +29,17 @@ export interface FleetFilter {
   readonly detail?: string | undefined;
   /** The status of the `Ready` condition. */
   readonly ready?: string | undefined;
-  /** The reason of the displayed condition, or of an exceeded quota. */
+  /** The reason of the displayed condition, of an exceeded quota, or of a problem with backups. */
   readonly reason?: string | undefined;
+  /** A result of {@linkcode backupStanding}. */
+  readonly backup?: string | undefined;
   /** The class name. `""` matches resources without a class. */
   readonly class?: string | undefined;
   readonly attention?: boolean | undefined;
   readonly sort?: Sort | undefined;
 }
 
-const TEXT_FILTERS = ["q", "namespace", "health", "state", "detail", "ready", "reason"] as const;
+const TEXT_FILTERS = ["q", "namespace", "health", "state", "detail", "ready", "reason", "backup"] as const;
 
 /** Parses a query string, ignoring invalid values. */
 export function parseFilter(search: string): FleetFilter {
@@ -86,14 +88,16 @@ export function pageOf(rows: readonly FleetRow[], search: string): DatabaseList 
 /** Returns the matching rows in the requested order. `rows` must already be sorted by name. */
 export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): FleetRow[] {
   const words = wordsOf(filter);
+  const matches = (wanted: string | undefined, value: string) => wanted === undefined || wanted === value;
   const selected = rows.filter((row) =>
-    (filter.namespace === undefined || row.namespace === filter.namespace) &&
-    (filter.health === undefined || healthOf(row).key === filter.health) &&
-    (filter.state === undefined || row.state === filter.state) &&
+    matches(filter.namespace, row.namespace) &&
+    matches(filter.health, healthOf(row).key) &&
+    matches(filter.state, row.state) &&
+    matches(filter.backup, backupStanding(row)) &&
     (filter.detail === undefined || isIn(row.detail ?? "", filter.detail)) &&
-    (filter.ready === undefined || row.ready === filter.ready) &&
+    matches(filter.ready, row.ready) &&
     (filter.reason === undefined || hasReason(row, filter.reason)) &&
-    (filter.class === undefined || (row.className ?? "") === filter.class) &&
+    matches(filter.class, row.className ?? "") &&
     (!filter.attention || isProblem(healthOf(row))) &&
     (words.length === 0 || containsAll(row, words))
   );
@@ -104,6 +108,8 @@ export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): Flee
       return selected;
     case "state":
       return selected.sort((a, b) => compare(a.state, b.state));
+    case "backup":
+      return selected.sort((a, b) => compare(a.lastBackupAt ?? "", b.lastBackupAt ?? ""));
     case "next":
       // UTC timestamps sort correctly as strings. "~" puts rows without a timestamp last.
       return selected.sort((a, b) => compare(a.nextTryAt ?? "~", b.nextTryAt ?? "~"));
@@ -145,7 +151,7 @@ function wordsOf({ q = "" }: FleetFilter): string[] {
 }
 
 function hasReason(row: FleetRow, reason: string): boolean {
-  return rowCondition(row).reason === reason || row.overQuota?.reason === reason;
+  return [rowCondition(row), row.overQuota, row.notBackedUp].some((each) => each?.reason === reason);
 }
 
 function containsAll(row: Partial<FleetRow>, words: readonly string[]): boolean {

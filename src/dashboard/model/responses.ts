@@ -80,6 +80,8 @@ export interface FleetCounts {
   readonly states: Readonly<Record<string, number>>;
   /** Resource counts by the condition reason that the dashboard displays for them. */
   readonly reasons: Readonly<Record<string, number>>;
+  /** Resource counts by the standing of their backups: `ok`, `problem` or `none`. */
+  readonly backups: Readonly<Record<string, number>>;
   /** Resource counts by class name. `""` means no class. */
   readonly classes: Readonly<Record<string, number>>;
   /** Counts of resources that need manual intervention, by reason. */

@@ -3,13 +3,18 @@ import type { ComponentChildren, JSX } from "preact";
 
 /** One entry of a `<dl class="stats">`. */
 export function Stat(
-  { name, children }: { readonly name: string; readonly children: ComponentChildren },
+  { name, note, children }: {
+    readonly name: string;
+    readonly note?: string | undefined;
+    readonly children: ComponentChildren;
+  },
 ): JSX.Element {
   return (
     <div>
       <dt>{name}</dt>
       <dd>
         <b>{children}</b>
+        {note && <small class="muted">{note}</small>}
       </dd>
     </div>
   );

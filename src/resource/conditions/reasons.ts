@@ -198,7 +198,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Creates nothing, so that the application does not start on an empty database. It never starts a recovery by itself.",
     user:
-      "If the server still exists, ask an administrator to list it again. Otherwise, run the restore command in the message, or ask an administrator to run `kubectl edb recover CLASS`. To start a new resource with an empty database instead, run the `kubectl annotate` command in the message.",
+      "If the server is lost, run the restore command in the message, or ask an administrator to run `kubectl edb recover CLASS`. If it still exists, ask an administrator to list it again. To start a new resource with an empty database instead, run the `kubectl annotate` command in the message.",
   },
   CopyFailed: {
     actionBy: "user",

@@ -63,7 +63,9 @@ export function recoveryAdvice(ctx: Context): string {
   if (newest?.outcome !== "chosen") return whyNoRecoveryPoint(ctx, newest) ?? READING_BACKUPS;
   const { point } = newest;
   const data = point.empty ? "empty backup" : "data";
-  return `If it is lost, recover the ${data} of ${point.dataTime} with "${restoreCommand(object, point)}".`;
+  return `If the database is lost, recover the ${data} of ${point.dataTime} with "${
+    restoreCommand(object, point)
+  }".`;
 }
 
 /** Returns the status fields that tell `kubectl edb recover` which data to take. Without `newest`, all are unset. */

@@ -1,10 +1,11 @@
 /**
- * Says when a database was last backed up and verified, for the metrics and the dashboard.
+ * Says when a database was last backed up and verified, for the status, the metrics and the dashboard.
  *
  * @module
  */
 import { pointsByPlace } from "../../api/listed_points.ts";
 import { isSameDatabase, recordedFirstId } from "../../api/provider_id.ts";
+import type { ExternalDatabaseStatus } from "../../api/schema.ts";
 import type { Context } from "../context.ts";
 import { hasPassed } from "../model/backups.ts";
 import { isTerminating } from "../model/resource.ts";
@@ -45,11 +46,20 @@ export function backupTimes(ctx: Context): BackupTimes | undefined {
 /** Returns the time of the last backup of a resource that wants backups, even if its class no longer has them. */
 export function lastBackupAt(ctx: Context): string | undefined {
   if (whyUnwanted(ctx.object) !== undefined) return undefined;
-  return listedBackups(ctx).at(-1)?.dataTime ?? ctx.object.status?.internal?.lastBackupAt;
+  return lastBackupIn(ctx, { ...ctx.object.status });
+}
+
+/** Returns `lastBackupAt` for a status, which need not have been written yet. */
+export function lastBackupIn(
+  { object, view }: Context,
+  status: Pick<ExternalDatabaseStatus, "providerId" | "restorePoints" | "internal">,
+): string | undefined {
+  const last = listedBackups({ object: { ...object, status }, view }).at(-1);
+  return last?.dataTime ?? status.internal?.lastBackupAt;
 }
 
 /** Returns the current database's backups, oldest first. */
-function listedBackups({ object, view }: Context) {
+function listedBackups({ object, view }: Pick<Context, "object" | "view">) {
   return pointsByPlace(object.status).backups.filter(({ providerId, dataTime, otherTimeline }) =>
     !otherTimeline && isSameDatabase(providerId, recordedFirstId(object)) && hasPassed(dataTime, view.wallNow)
   );

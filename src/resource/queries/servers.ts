@@ -70,10 +70,12 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
  * the message refers to the class's Ready condition, which explains what to do if the data was migrated.
  */
 function lostWithServer(ctx: Context, cause: string, isReplaced: boolean): ConditionValue {
-  const replaced =
-    `The server at ${ctx.object.status?.endpoint} was replaced. Ask an administrator to check ` +
-    "that the database was not carried over to the new one, as the class's Ready condition explains";
-  return no("AwaitingRecovery", causeThen(isReplaced ? replaced : normalize(cause), recoveryAdvice(ctx)));
+  const advice = recoveryAdvice(ctx);
+  if (!isReplaced) return no("AwaitingRecovery", causeThen(normalize(cause), advice));
+  const replaced = `The server at ${ctx.object.status?.endpoint} was replaced`;
+  const otherwise =
+    "If the database was carried over to the new server, ask an administrator to follow the class's Ready condition instead.";
+  return no("AwaitingRecovery", causeThen(replaced, advice, otherwise));
 }
 
 /** Describes a server that is missing from the list, unless it is one of those that have never responded. */

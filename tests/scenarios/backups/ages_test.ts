@@ -1,14 +1,62 @@
 /** The ages that the alerts use exist exactly for the databases that should get backups and trials. @module */
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { MAX_LISTED_BACKUPS } from "../../../src/api/backups.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
+import { restore } from "../../../src/plugin/commands/restore.ts";
 import { createMetrics } from "../../../src/telemetry/prometheus.ts";
-import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
+import { runPlugin } from "../../support/plugin.ts";
+import { type BackupRig, backupTest, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
 /** Returns both ages in whole days. */
 function ages({ world, process }: BackupRig, { operator } = process) {
   return readOperator(operator, "working", world.clock).backups!
     .flatMap(({ ageMs, verifiedAgeMs }) => [ageMs, verifiedAgeMs].map((ms) => ms && Math.floor(ms / DAY)));
 }
+
+/** Returns the age of `status.lastBackupAt` in whole days. */
+function statusAge({ world, status }: BackupRig): number | undefined {
+  const { lastBackupAt } = status();
+  return lastBackupAt === undefined
+    ? undefined
+    : Math.floor((world.clock.now() - Date.parse(lastBackupAt)) / DAY);
+}
+
+backupTest("every write has the time of the last listed backup, until that expires", {}, async (rig) => {
+  const agreements = new Set<boolean>();
+  rig.world.store.listen(() => {
+    const { lastBackupAt, restorePoints } = rig.status();
+    agreements.add(lastBackupAt === restorePoints?.findLast(({ kind }) => kind === "Backup")?.dataTime);
+  });
+  const backup = await rig.backedUp();
+  await rig.skip(DAY);
+  await rig.ask({ kind: "Backup" });
+  await rig.world.run(SWEEP);
+  assertStringIncludes(
+    await runPlugin(rig.world, restore, `orders --from=backup/${backup} --yes`),
+    "Restored",
+  );
+  rig.edit({ backupPolicy: "None" });
+  await rig.skip(DAY);
+  assertEquals(statusAge(rig), 1);
+  await rig.skip(15 * DAY);
+  await rig.world.run(LIST);
+  assertEquals([statusAge(rig), [...agreements]], [undefined, [true]]);
+});
+
+backupTest(
+  "many requested backups do not hide the last scheduled one",
+  { verifyInterval: "0s" },
+  async (rig) => {
+    rig.create();
+    await rig.world.run(SWEEP);
+    for (let n = 0; n < MAX_LISTED_BACKUPS; n++) {
+      await rig.ask({ kind: "Backup" });
+      await rig.world.run(SWEEP);
+    }
+    await rig.skip(2 * DAY);
+    assertEquals(statusAge(rig), 0);
+  },
+);
 
 backupTest("the ages are known while a new process cannot list the bucket", {}, async (rig) => {
   await rig.backedUp();
@@ -20,6 +68,7 @@ backupTest("the ages are known while a new process cannot list the bucket", {}, 
   const next = rig.start();
   await rig.world.run(SWEEP);
   assertEquals(ages(rig, next), [2, 3]);
+  assertEquals(statusAge(rig), 2);
 });
 
 for (
@@ -49,6 +98,7 @@ for (const [what, stop] of Object.entries(STOPS)) {
     const next = rig.start();
     await world.run(SWEEP);
     assertEquals([ages(rig, next), rig.stored().length], [[2, undefined], 2]);
+    assertEquals(statusAge(rig), 2);
     const metrics = createMetrics({});
     metrics.attach(() => readOperator(next.operator, "working", world.clock));
     assertMatch(

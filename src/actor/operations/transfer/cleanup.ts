@@ -27,6 +27,7 @@ import {
 } from "../../../resource/model/transfer.ts";
 import { backupsOf } from "../../../resource/queries/backups.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
+import { lastBackupIn } from "../../../resource/queries/backup_times.ts";
 import { restorePointsStatus } from "../../../resource/queries/restore_points.ts";
 import { FAILURE_FIELD } from "../../../resource/queries/schedule.ts";
 import {
@@ -138,9 +139,12 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
   });
   if (isScheduled(ended.kind)) return await endScheduled(run, ended.kind, ended);
   const earlier = object.status?.transferHistory?.filter(({ request }) => request !== ended.request) ?? [];
+  const current = run.stores.context();
+  const restorePoints = restorePointsStatus(current);
   await writeTransfer(run, ended, {
     transferHistory: [historyEntry(run, ended), ...earlier].slice(0, TRANSFER_LIMITS.history),
-    restorePoints: restorePointsStatus(run.stores.context()),
+    restorePoints,
+    lastBackupAt: lastBackupIn(current, { ...current.object.status, restorePoints }),
     ...(ended.kind === "Backup" && next === "Complete" && { internal: { backupFailure: undefined } }),
   });
   emitResult(run, ended);

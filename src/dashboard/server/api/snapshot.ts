@@ -4,8 +4,9 @@
  *
  * @module
  */
+import { needsUserAction } from "../../../resource/conditions/attention.ts";
 import type { Clock } from "../../../util/clock.ts";
-import { compare, type FleetRow, isDown, rowCondition } from "../../model/fleet.ts";
+import { backupStanding, compare, type FleetRow, isDown, rowCondition } from "../../model/fleet.ts";
 import { conditionHealth, HEALTH, type Health, healthOf, isProblem } from "../../model/health.ts";
 import type { Excerpt, FleetCounts, ProblemGroup, ResourceProblem } from "../../model/responses.ts";
 import type { FleetView } from "./view.ts";
@@ -52,6 +53,7 @@ function takeSnapshot(unsorted: Iterable<FleetRow>): FleetSnapshot {
     states: countBy(rows, (row) => row.state),
     namespaces: countBy(rows, (row) => row.namespace),
     reasons: countBy(rows, reasonOf),
+    backups: countBy(rows, backupStanding),
     classes: countBy(rows, (row) => row.className ?? ""),
     attention: countBy(rows.filter((row) => row.attention), reasonOf),
   };
@@ -68,20 +70,20 @@ function countBy(rows: readonly FleetRow[], key: (row: FleetRow) => string): Rec
   return Object.fromEntries(counts.sort(([, m], [, n]) => n - m).slice(0, MAX_COUNTED_KEYS));
 }
 
-/** Yields every problem. One resource can have a failing condition, an exceeded quota and lost data. */
+/** Yields every problem. One resource can have several failing conditions, and lost data. */
 function* problemsOf(
   rows: readonly FleetRow[],
 ): Iterable<{ level: Health; reason: string; problem: ResourceProblem }> {
   for (const row of rows) {
-    const { namespace, name, overQuota, replaced } = row;
+    const { namespace, name, overQuota, notBackedUp, replaced } = row;
     const level = conditionHealth(row);
     if (!isProblem(level) && !replaced) continue;
     const shown = rowCondition(row);
     if (isProblem(level)) {
       yield { level, reason: shown.reason, problem: { namespace, name, message: shown.message } };
     }
-    if (overQuota && overQuota !== shown) {
-      const { reason, message } = overQuota;
+    for (const { reason, message } of [overQuota, notBackedUp].filter((each) => each !== undefined)) {
+      if (reason === shown.reason || !needsUserAction(reason)) continue;
       yield { level: HEALTH.warning, reason, problem: { namespace, name, message } };
     }
     if (replaced) {

@@ -43,6 +43,7 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
     version: text(status?.observed?.version ?? spec?.version),
     sizeGb: typeof spec?.sizeGb === "number" ? spec.sizeGb : 0,
     used: optionalText(status?.observed?.used),
+    lastBackupAt: optionalText(status?.lastBackupAt),
     state: stateOf(runner),
     detail: runner.queued && !runner.snapshot ? "queued" : activePath(runner),
     className: optionalText(spec?.className) ?? optionalText(status?.className),
@@ -58,10 +59,11 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
 
 function rowConditions(
   runner: RunnerView,
-): Pick<FleetRow, "ready" | "reason" | "message" | "synced" | "overQuota" | "attention"> {
+): Pick<FleetRow, "ready" | "reason" | "message" | "synced" | "overQuota" | "notBackedUp" | "attention"> {
   const ready = currentCondition(runner, "Ready");
   const synced = currentCondition(runner, "Synced");
   const quota = currentCondition(runner, "WithinQuota");
+  const backedUp = currentCondition(runner, "BackedUp");
   return {
     ready: ready?.status ?? "Unknown",
     reason: ready?.reason ?? "Pending",
@@ -72,7 +74,8 @@ function rowConditions(
       ...(synced.status !== "True" && { message: synced.message }),
     },
     ...(quota?.status === "False" && { overQuota: { reason: quota.reason, message: quota.message } }),
-    ...(needsAttention([ready, synced, quota], runner) && { attention: true }),
+    ...(backedUp && backedUp.status !== "True" && { notBackedUp: backedUp }),
+    ...(needsAttention([ready, synced, quota, backedUp], runner) && { attention: true }),
   };
 }
 

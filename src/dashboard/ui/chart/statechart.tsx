@@ -31,6 +31,12 @@ export function Statechart({ summary, frame }: Live): JSX.Element {
     if (previous.current !== selected) nav.current?.querySelector<HTMLElement>("[aria-current]")?.focus();
     previous.current = selected;
   }, [selected]);
+  // On a narrow screen, the diagram scrolls sideways. Keep the active state in view.
+  const scroller = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    const active = scroller.current?.querySelector(".active")?.getBoundingClientRect();
+    if (active) scroller.current!.scrollLeft += active.left - scroller.current!.getBoundingClientRect().left;
+  }, [diagrams, selected, frame?.active]);
   if (diagrams === undefined) return <p class="muted">Loading chart…</p>;
   const diagram = diagrams.find(({ path }) => path === selected) ?? diagrams[0]!;
   const tabs = diagrams.filter(({ path }) => !path.includes(".") || topOf(path) === topOf(diagram.path));
@@ -55,9 +61,9 @@ export function Statechart({ summary, frame }: Live): JSX.Element {
         </p>
       )}
       <label class="checkbox zoom">
-        <input type="checkbox" />Enlarge the diagram
+        <input type="checkbox" defaultChecked={frame !== undefined} />Enlarge the diagram
       </label>
-      <div class="frame" tabIndex={0} role="group" aria-label="Diagram">
+      <div ref={scroller} class="frame" tabIndex={0} role="group" aria-label="Diagram">
         <LiveDiagram key={diagram.path} diagram={diagram} summary={summary} frame={frame} />
       </div>
     </div>

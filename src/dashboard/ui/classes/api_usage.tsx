@@ -48,7 +48,9 @@ export function ApiUsage({ account }: { readonly account: AccountSummary }): JSX
       </dl>
       {waiting > 0 && <QueueBar queue={queue} />}
       {calls !== "" && <p class="muted verbs">{calls}</p>}
-      {failures !== "" && <p class="danger verbs">Failed: {failures}</p>}
+      {failures !== "" && (
+        <p class={account.problem ? "danger verbs" : "muted verbs"}>Unsuccessful calls: {failures}</p>
+      )}
     </section>
   );
 }

@@ -54,7 +54,7 @@ function Class({ account }: { readonly account: AccountSummary }): JSX.Element {
               {({ address, version, reachable, databases, message }) => (
                 <li key={address}>
                   <code>{displayText(address)}</code>
-                  <span class={reachable ? "success" : "danger"}>
+                  <span class={reachable ? "muted" : "danger"}>
                     {reachable ? "Reachable" : "Unreachable"}
                   </span>
                   <p class="muted">

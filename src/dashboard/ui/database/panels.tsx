@@ -4,9 +4,8 @@ import type { DatabaseDetail, Excerpt } from "../../model/responses.ts";
 import type { FleetRow } from "../../model/fleet.ts";
 import { Link } from "../link.tsx";
 import { now } from "../live/model.ts";
-import { Command, type ResourceName } from "../reasons/help.tsx";
+import type { ResourceName } from "../reasons/help.tsx";
 import { databasePath } from "../route.ts";
-import { Usage } from "../usage.tsx";
 import { displayText } from "../text/safe.ts";
 import { plural, relative } from "../text/format.ts";
 import { Countdown, RelativeTime } from "../timestamps.tsx";
@@ -51,33 +50,17 @@ export function Replacement(
   );
 }
 
-/** Shows storage use, how to connect, and the names of the connection Secrets. */
-export function Access({ row, secrets }: Pick<DatabaseDetail, "row" | "secrets">): JSX.Element {
+/** Lists the connection Secrets, if there are any. */
+export function Secrets({ secrets }: Pick<DatabaseDetail, "secrets">): JSX.Element | null {
+  if (secrets.length === 0) return null;
   return (
-    <section class="panel access" aria-label="Storage and access">
-      <h2>Storage</h2>
-      <Usage row={row} />
-      <h2>Connect</h2>
-      {secrets.length > 0 && row.ready !== "False"
-        ? <Command text={displayText(`kubectl edb connect ${row.name} -n ${row.namespace}`)} />
-        : (
-          <p class="muted">
-            {secrets.length > 0
-              ? "You can connect once the database is ready."
-              : "The database has no connection Secret."}
-          </p>
-        )}
+    <section class="panel secrets" aria-labelledby="secrets-heading">
+      <h2 id="secrets-heading">Connection Secrets</h2>
       <ul class="long-list">
-        {row.endpoint && (
-          <li>
-            <code>{displayText(row.endpoint)}</code>
-            <span class="muted">Endpoint</span>
-          </li>
-        )}
         {secrets.map(({ name, user, access }) => (
           <li key={name}>
             <code>{displayText(name)}</code>
-            <span class="muted">{displayText(`Secret of ${user ?? "the main user"} (${access})`)}</span>
+            <span class="muted">{displayText(`${user ?? "Main user"} (${access})`)}</span>
           </li>
         ))}
       </ul>
@@ -111,17 +94,13 @@ export function Copies({ total, items }: Excerpt<FleetRow>): JSX.Element | null 
   );
 }
 
-const READ_RESULTS = { present: "database found", absent: "database not found", none: "none" };
-
 /** Lists the resource's identifiers and policies. */
 export function Properties({ detail }: { readonly detail: DatabaseDetail }): JSX.Element {
-  const { row, policies, cache: { kind, readAt } } = detail;
+  const { row, policies } = detail;
   const properties: readonly (readonly [string, string | undefined])[] = [
-    ["Last observation", `${readAt ? `${relative(readAt, now.value)}, ` : ""}${READ_RESULTS[kind]}`],
     ["Created", row.createdAt && relative(row.createdAt, now.value)],
     ["Provider ID", row.providerId],
     ["Unmanaged copies", detail.copies?.join(", ") || undefined],
-    ["Class", row.className],
     ["UID", row.uid],
     ...Object.entries(policies),
   ];

@@ -6,11 +6,10 @@ import { CopyButton } from "../copy.tsx";
 import { Link } from "../link.tsx";
 import { Command } from "../reasons/help.tsx";
 import { databasePath } from "../route.ts";
-import { Stat } from "../stat.tsx";
 import { displayText } from "../text/safe.ts";
 import { RelativeTime } from "../timestamps.tsx";
 
-type Props = Pick<DatabaseDetail, "row" | "restorePoints" | "backups">;
+type Props = Pick<DatabaseDetail, "row" | "restorePoints">;
 
 const KINDS: Readonly<Record<RestorePointView["kind"], string>> = {
   Copy: "Copy",
@@ -20,14 +19,13 @@ const KINDS: Readonly<Record<RestorePointView["kind"], string>> = {
   Backup: "Backup",
 };
 
-/** Lists the restore points, if there are any or should be. */
-export function RestorePoints({ row, restorePoints, backups }: Props): JSX.Element | null {
+/** Lists the restore points, if there are any. */
+export function RestorePoints({ row, restorePoints }: Props): JSX.Element | null {
   const { total = 0, items = [] } = restorePoints ?? {};
-  if (total === 0 && backups === undefined) return null;
+  if (total === 0) return null;
   return (
     <section class="panel restore-points" aria-labelledby="restore-points-heading">
       <h2 id="restore-points-heading">Restore points</h2>
-      {backups && <BackupAges {...backups} />}
       <ul class="long-list">
         {items.map((
           { name, kind, dataTime, expiresAt, unready, command, isOfEarlierDatabase, ...backup },
@@ -59,16 +57,6 @@ export function RestorePoints({ row, restorePoints, backups }: Props): JSX.Eleme
         {total > items.length && <li class="muted">and {total - items.length} more</li>}
       </ul>
     </section>
-  );
-}
-
-function BackupAges({ backedUpAt, verifiedAt, getsTrials }: NonNullable<Props["backups"]>): JSX.Element {
-  const unverified = getsTrials ? "never" : "no trials";
-  return (
-    <dl class="stats">
-      <Stat name="Last backup">{backedUpAt ? <RelativeTime at={backedUpAt} /> : "never"}</Stat>
-      <Stat name="Last verified">{verifiedAt ? <RelativeTime at={verifiedAt} /> : unverified}</Stat>
-    </dl>
   );
 }
 

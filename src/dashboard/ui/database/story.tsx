@@ -1,6 +1,6 @@
 /** An actor's statechart beside its history. Selecting a step shows it in the chart. @module */
 import { useEffect, useState } from "preact/hooks";
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
 import { Statechart } from "../chart/statechart.tsx";
 import { announcement } from "../live/model.ts";
@@ -9,11 +9,13 @@ import { HistoryControls } from "./history_controls.tsx";
 import { type Frame, indexAt, moveSelection, stepFrame } from "./steps.ts";
 
 /** Renders both panels. While no step is selected, the chart shows `present`, and screen readers hear `health`. */
-export function Story({ history, present, health, headline }: {
+export function Story({ history, present, health, headline, children }: {
   readonly history: HistoryAnswer;
   readonly present: Frame;
   readonly health: string;
   readonly headline?: string | undefined;
+  /** Shown beside the chart's heading. */
+  readonly children?: ComponentChildren;
 }): JSX.Element {
   const { entries } = history;
   const [at, setAt] = useState<number | undefined>(undefined);
@@ -43,7 +45,10 @@ export function Story({ history, present, health, headline }: {
   return (
     <>
       <section class="panel chart-panel" aria-labelledby="chart-heading">
-        <h2 id="chart-heading">{entry ? `Step ${entry.n}` : "Now"}</h2>
+        <header>
+          <h2 id="chart-heading">{entry ? `Step ${entry.n}` : "Now"}</h2>
+          {children}
+        </header>
         <Statechart frame={frame} />
         <HistoryControls entries={entries} at={entry?.n} onMove={move} onSelect={setAt} />
       </section>

@@ -23,24 +23,27 @@ const TITLES: Record<TransferKind, string> = {
 /** Importing the value would put the whole machine in the page's script. */
 const COMMITTING: typeof POINT_OF_NO_RETURN = "committing";
 
+/** The states whose own names would mean little outside the statechart. */
+const STEPS = new Map([["stoppingWriters", "stopping writes"], ["filling", "loading"], [
+  "cleaningUp",
+  "cleaning up",
+]]);
+
 /** Renders one transfer. */
 export function Transfer({ transfer }: { readonly transfer: TransferView }): JSX.Element {
-  const { kind, source, target, state, since, result, failures, progress, message } = transfer;
-  const { label, tone } = standingOf(transfer);
+  const { kind, source, target, state, states, since, result, failures, progress, message } = transfer;
+  if (result !== undefined) return <EndedTransfer {...transfer} />;
+  const isAborting = !states.includes(COMMITTING);
   return (
-    <section class={`panel transfer ${tone}`} aria-label={TITLES[kind]}>
+    <section class={`panel transfer ${isAborting ? "warning" : "running"}`} aria-label={TITLES[kind]}>
       <div class="heading">
         <h2>{TITLES[kind]}</h2>
-        <span class="badge big">{displayText(label)}</span>
+        <span class="badge big">{isAborting ? "Aborting" : "In progress"}</span>
         <span class="muted">
-          {result ? <RelativeTime at={since} /> : (
-            <>
-              {displayText(state)} for <Age at={since} />
-            </>
-          )}
+          {stepName(kind, state)} for <Age at={since} />
           {failures > 0 && ` · ${plural(failures, "failed attempt")}`}
         </span>
-        <Link href={`?state=${TRANSFER}`}>Show the transfer machine</Link>
+        <Link href={`?state=${TRANSFER}`}>Show in the statechart</Link>
       </div>
       <div class="ends">
         <End label="From" {...source} />
@@ -55,11 +58,21 @@ export function Transfer({ transfer }: { readonly transfer: TransferView }): JSX
   );
 }
 
-function standingOf({ result, states }: TransferView): { label: string; tone: string } {
-  if (result !== undefined) return { label: result, tone: result === "Complete" ? "success" : "warning" };
-  return states.includes(COMMITTING)
-    ? { label: "In progress", tone: "running" }
-    : { label: "Aborting", tone: "warning" };
+function EndedTransfer({ kind, source, target, result, since, message }: TransferView): JSX.Element {
+  const otherEnd = kind === "Move" ? `to ${target.place}` : `from ${source.name}`;
+  return (
+    <p class={`panel transfer ended ${result === "Failed" ? "tone-warning" : ""}`}>
+      <b>{TITLES[kind]}</b> {displayText(kind === "Backup" ? target.name : otherEnd)} · {displayText(result)}
+      {" "}
+      <RelativeTime at={since} />
+      {result === "Failed" && <span class="muted">{displayText(`. ${message ?? ""}`)}</span>}
+    </p>
+  );
+}
+
+function stepName(kind: TransferKind, state: string): string {
+  if (state === "filling" && (kind === "Backup" || kind === "ScheduledBackup")) return "backing up";
+  return displayText(STEPS.get(state) ?? state);
 }
 
 function End({ label, name, place }: TransferEnd & { readonly label: string }): JSX.Element {
@@ -72,7 +85,7 @@ function End({ label, name, place }: TransferEnd & { readonly label: string }): 
   );
 }
 
-function Track({ states, state }: TransferView): JSX.Element {
+function Track({ kind, states, state }: TransferView): JSX.Element {
   return (
     <ol class="track" aria-label="States of the transfer">
       {states.map((each, index) => (
@@ -81,7 +94,7 @@ function Track({ states, state }: TransferView): JSX.Element {
           class={index < states.indexOf(state) ? "passed" : undefined}
           aria-current={each === state ? "step" : undefined}
         >
-          <span>{displayText(each)}</span>
+          <span>{stepName(kind, each)}</span>
           {each === COMMITTING && <small class="no-return">Point of no return</small>}
         </li>
       ))}

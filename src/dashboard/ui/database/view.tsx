@@ -1,8 +1,8 @@
-/** The view of one database: its health, its statechart and history, then the details. @module */
+/** The view of one database: its health and summary, its statechart and history, then the details. @module */
 import { useEffect, useRef } from "preact/hooks";
 import type { JSX } from "preact";
 import type { DatabaseDetail, TransferView } from "../../model/responses.ts";
-import { rowCondition } from "../../model/fleet.ts";
+import { type FleetRow, rowCondition } from "../../model/fleet.ts";
 import { healthOf, standstillOf } from "../../model/health.ts";
 import { ReasonLink, type ResourceName } from "../reasons/help.tsx";
 import { Link } from "../link.tsx";
@@ -11,12 +11,13 @@ import { Stat } from "../stat.tsx";
 import { displayText } from "../text/safe.ts";
 import { Conditions } from "./conditions.tsx";
 import { CopyButton } from "../copy.tsx";
-import { Access, Copies, DatabaseLink, Failures, Properties, Replacement } from "./panels.tsx";
+import { Copies, DatabaseLink, Failures, Properties, Replacement, Secrets } from "./panels.tsx";
 import { Fields } from "./fields.tsx";
 import { BestRestore, RestorePoints } from "./restore_points.tsx";
 import { Undo } from "./recoverable.tsx";
 import { detailText, presentFrame } from "./steps.ts";
 import { Story } from "./story.tsx";
+import { Summary } from "./summary.tsx";
 import { Transfer } from "./transfer.tsx";
 import { Age, Countdown, RelativeTime } from "../timestamps.tsx";
 
@@ -70,7 +71,8 @@ function DeletedDatabase({ namespace, name }: ResourceName): JSX.Element {
 }
 
 function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.Element {
-  const { row, history, transfers = [] } = detail;
+  const { row, history } = detail;
+  const transfers = detail.transfers?.filter((each) => !isOutdated(each, row)) ?? [];
   const leading = transfers.find(leadsPage);
   const health = healthOf(row);
   const { reason, message } = rowCondition(row);
@@ -99,7 +101,6 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
             )}
           </p>
         </div>
-        <ActorStats detail={detail} />
         <CopyButton text={() => detailText(detail, now.value)} label="Copy as text" />
       </div>
       {headline !== undefined && (
@@ -109,9 +110,12 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
         </div>
       )}
       <Replacement {...detail} />
+      <Summary {...detail} />
       {leading && <Transfer transfer={leading} />}
       <div class="columns">
-        <Story history={history} present={presentFrame(detail)} health={health.label} headline={headline} />
+        <Story history={history} present={presentFrame(detail)} health={health.label} headline={headline}>
+          <ActorStats detail={detail} />
+        </Story>
         <div class="left">
           <Conditions row={row} conditions={detail.conditions} headline={headline} />
           <Failures failures={detail.failures} />
@@ -121,12 +125,17 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
           {detail.copiedTo && <Copies {...detail.copiedTo} />}
         </div>
         <div class="right">
-          <Access row={row} secrets={detail.secrets} />
+          <Secrets secrets={detail.secrets} />
           <Properties detail={detail} />
         </div>
       </div>
     </>
   );
+}
+
+/** An earlier success must not suggest that a database that is down or was replaced has its data. */
+function isOutdated({ result, since }: TransferView, { ready, replaced }: FleetRow): boolean {
+  return result === "Complete" && (ready !== "True" || (replaced !== undefined && since <= replaced.at));
 }
 
 /** Scheduled work stays below the chart, which would otherwise jump at every backup. */

@@ -11,9 +11,12 @@ const SORT_LABELS: Readonly<Record<Sort, string>> = {
   attention: "Problems first",
   name: "Name",
   state: "State",
+  backup: "Oldest backup",
   next: "Next action",
   age: "Newest first",
 };
+
+const BACKUP_LABELS = new Map([["ok", "Backed up"], ["problem", "Backup problem"], ["none", "No backup"]]);
 
 /** The row of controls above the list. */
 export function Filters(
@@ -65,6 +68,14 @@ export function Filters(
         counts={counts.classes}
         onChange={(chosen) => set({ class: chosen })}
       />
+      <FilterSelect
+        name="Last backup"
+        all="All backups"
+        value={filter.backup}
+        counts={counts.backups}
+        labels={BACKUP_LABELS}
+        onChange={(backup) => set({ backup })}
+      />
       <label class="choice">
         <span class="sr-only">Sort by</span>
         <select
@@ -109,11 +120,12 @@ export function Filters(
 /** Value of the "All" option. The control character prevents a collision with a real name. */
 const ALL = "\u0001all";
 
-function FilterSelect({ name, all, value, counts, onChange }: {
+function FilterSelect({ name, all, value, counts, labels, onChange }: {
   readonly name: string;
   readonly all: string;
   readonly value: string | undefined;
   readonly counts: Readonly<Record<string, number>>;
+  readonly labels?: ReadonlyMap<string, string>;
   readonly onChange: (value: string | undefined) => void;
 }): JSX.Element {
   const options = Object.entries(counts).sort(([a, m], [b, n]) => n - m || compare(a, b));
@@ -131,7 +143,9 @@ function FilterSelect({ name, all, value, counts, onChange }: {
       >
         <option value={ALL}>{all}</option>
         {choices.map(([option, number]) => (
-          <option key={option} value={option}>{`${displayText(option) || "(none)"} · ${number}`}</option>
+          <option key={option} value={option}>
+            {displayText(labels?.get(option) ?? option) || "(none)"} · {number}
+          </option>
         ))}
       </select>
     </label>

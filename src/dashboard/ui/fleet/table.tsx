@@ -12,11 +12,12 @@ import type { JSX } from "preact";
 import type { FleetOverview } from "../../model/responses.ts";
 import { healthOf, isProblem, standstillOf } from "../../model/health.ts";
 import { Usage } from "../usage.tsx";
+import { LastBackup } from "../last_backup.tsx";
 import { follow } from "../link.tsx";
 import { setOffset } from "../live/browser.ts";
 import { databasePath } from "../route.ts";
 import { displayText } from "../text/safe.ts";
-import { Age, Countdown } from "../timestamps.tsx";
+import { Age } from "../timestamps.tsx";
 import { type FleetRow, isDown, rowCondition } from "../../model/fleet.ts";
 import { pageOffset, type RowWindow, rowWindow, Slots } from "./window.ts";
 
@@ -104,7 +105,7 @@ export function Table({ list: { total: count, offset, items } }: Pick<FleetOverv
     <div class="table" role="table" aria-label="Databases" aria-rowcount={count + 1}>
       <div role="rowgroup" class="thead">
         <div role="row" aria-rowindex={1} class="tr">
-          {["Name", "Health", "State", "Storage", "Next action", "Age"].map((text) => (
+          {["Name", "Health", "Last backup", "Usage", "State", "Age"].map((text) => (
             <span key={text} role="columnheader">{text}</span>
           ))}
         </div>
@@ -152,10 +153,8 @@ function Row({ row, index, height, isTabStop, onFocus }: {
     }
   }, [row.uid]);
   const path = databasePath(row.namespace, row.name);
-  const standstill = standstillOf(row);
   const { reason, message } = rowCondition(row);
   const health = healthOf(row);
-  const [state, step] = stateLabels(row);
   const origin = row.source
     ? `copy of ${row.source.namespace}/${row.source.name}`
     : `${row.engine} ${row.version}`;
@@ -191,16 +190,13 @@ function Row({ row, index, height, isTabStop, onFocus }: {
         </b>
         {reason !== "Available" && <small title={displayText(message)}>{displayText(message)}</small>}
       </span>
-      <span role="cell" class="c-state">
-        {displayText(state)}
-        {step && <small>{displayText(step)}</small>}
+      <span role="cell" class="c-backup">
+        <LastBackup row={row} />
       </span>
       <span role="cell" class="c-storage">
         <Usage row={row} />
       </span>
-      <span role="cell" class="c-next">
-        <Countdown at={standstill ? undefined : row.nextTryAt} />
-      </span>
+      <span role="cell" class="c-state">{displayText(stateLabel(row))}</span>
       <span role="cell" class="c-age muted">
         <Age at={row.createdAt} />
       </span>
@@ -208,12 +204,10 @@ function Row({ row, index, height, isTabStop, onFocus }: {
   );
 }
 
-/** Returns the two lines that say where a resource is in the statechart. */
-function stateLabels(row: FleetRow): [state: string, step?: string | undefined] {
+/** Returns the state, in the form that `kubectl edb status` has. */
+function stateLabel(row: FleetRow): string {
   const standstill = standstillOf(row);
-  if (standstill) return [standstill, `in ${row.state}`];
-  const step = row.detail === row.state ? undefined : row.detail?.replace(`${row.state}.`, "");
+  if (standstill) return `${row.state} (${standstill.toLowerCase()})`;
   // The statechart stays in Available during an outage, but that word would contradict the row's health.
-  if (row.state === "Available" && isDown(row)) return ["Waiting", step];
-  return [row.state, step];
+  return row.state === "Available" && isDown(row) ? "Waiting" : row.state;
 }

@@ -1,0 +1,25 @@
+/** The age of a database's last backup. @module */
+import type { JSX } from "preact";
+import { needsUserAction } from "../../resource/conditions/attention.ts";
+import type { FleetRow } from "../model/fleet.ts";
+import { displayText } from "./text/safe.ts";
+import { RelativeTime } from "./timestamps.tsx";
+
+/** Shows the age, and below it the reason of `BackedUp` unless that is True. */
+export function LastBackup({ row }: { readonly row: FleetRow }): JSX.Element {
+  const { lastBackupAt, notBackedUp, providerId } = row;
+  const { reason = "", message } = notBackedUp ?? {};
+  // A resource without a database can be waiting for the recovery of one that has backups.
+  const isUnknown = providerId === undefined || reason === "BucketUnavailable";
+  const none = isUnknown ? <span class="muted">Unknown</span> : <span class="warning">No backup</span>;
+  return (
+    <span class="last-backup">
+      {lastBackupAt === undefined ? none : <RelativeTime at={displayText(lastBackupAt)} />}
+      {notBackedUp && (
+        <small class={needsUserAction(reason) ? "warning" : "muted"} title={displayText(message)}>
+          {displayText(reason)}
+        </small>
+      )}
+    </span>
+  );
+}
