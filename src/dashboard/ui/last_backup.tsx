@@ -1,6 +1,5 @@
 /** The age of a database's last backup. @module */
 import type { JSX } from "preact";
-import { needsUserAction } from "../../resource/conditions/attention.ts";
 import type { FleetRow } from "../model/fleet.ts";
 import { displayText } from "./text/safe.ts";
 import { RelativeTime } from "./timestamps.tsx";
@@ -11,15 +10,11 @@ export function LastBackup({ row }: { readonly row: FleetRow }): JSX.Element {
   const { reason = "", message } = notBackedUp ?? {};
   // A resource without a database can be waiting for the recovery of one that has backups.
   const isUnknown = providerId === undefined || reason === "BucketUnavailable";
-  const none = isUnknown ? <span class="muted">Unknown</span> : <span class="warning">No backup</span>;
+  const none = isUnknown ? <span class="muted">Unknown</span> : <b class="warning">No backup</b>;
   return (
     <span class="last-backup">
       {lastBackupAt === undefined ? none : <RelativeTime at={displayText(lastBackupAt)} />}
-      {notBackedUp && (
-        <small class={needsUserAction(reason) ? "warning" : "muted"} title={displayText(message)}>
-          {displayText(reason)}
-        </small>
-      )}
+      {notBackedUp && <small class="muted" title={displayText(message)}>{displayText(reason)}</small>}
     </span>
   );
 }

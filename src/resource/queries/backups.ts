@@ -158,9 +158,7 @@ export function backupsStatus(ctx: Context): readonly ListedPoint[] {
   // Frequent scheduled backups must not hide those that are monthly, were requested, or have no expiry.
   const monthly = backups.filter((each) => outlooks.get(each)?.monthly).slice(0, MAX_LISTED_MONTHS);
   const notable = backups.filter((each) => !wasScheduled(each) || outlooks.get(each)?.expiresAt === NEVER);
-  // The last backup is always listed, because `status.lastBackupAt` is read from the list.
-  const last = backupFacts(ctx)?.newest;
-  const byPriority = new Set([...(last ? [last] : []), ...monthly, ...notable, ...backups]);
+  const byPriority = new Set([...monthly, ...notable, ...backups]);
   const listed = [...byPriority].slice(0, MAX_LISTED_BACKUPS).sort(newestFirst).reverse();
   const strays = ofOtherTimelines(ctx, backups);
   return listed.map((backup) => {

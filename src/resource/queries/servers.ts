@@ -50,7 +50,7 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   const atEndpoint = [...unidentified, ...servers].filter((server) => server.endpoint === endpoint);
   const { problem, closed, reachable } = [...matches.filter(({ spare }) => !spare), ...atEndpoint][0] ?? {};
   const cause = problem?.message ?? closed ?? notListed(own, endpoint, unidentified);
-  if (isLostWithServer(ctx)) return lostWithServer(ctx, cause, closed !== undefined);
+  if (isLostWithServer(ctx)) return no("AwaitingRecovery", lostWithServer(ctx, { problem, closed }));
   const reason = problem === undefined ? "ProviderUnavailable" : readFailureReason(problem);
   const mayReturnSoon = (problem !== undefined || unidentified.length > 0) &&
     now - serversChangedAt < LONG_OUTAGE_MS;
@@ -66,16 +66,20 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
 }
 
 /**
- * Returns the condition of a resource whose server is gone. If another server now responds at its address,
+ * Returns the message of a resource whose server is gone. If another server now responds at its address,
  * the message refers to the class's Ready condition, which explains what to do if the data was migrated.
  */
-function lostWithServer(ctx: Context, cause: string, isReplaced: boolean): ConditionValue {
+function lostWithServer(ctx: Context, { problem, closed }: Pick<ServerView, "problem" | "closed">): string {
+  const server = `Server ${ctx.object.status?.endpoint ?? ownServer(ctx)}`;
   const advice = recoveryAdvice(ctx);
-  if (!isReplaced) return no("AwaitingRecovery", causeThen(normalize(cause), advice));
-  const replaced = `The server at ${ctx.object.status?.endpoint} was replaced`;
-  const otherwise =
-    "If the database was carried over to the new server, ask an administrator to follow the class's Ready condition instead.";
-  return no("AwaitingRecovery", causeThen(replaced, advice, otherwise));
+  if (closed !== undefined) {
+    const otherwise =
+      "If the data was carried over to the new server, ask an administrator to follow the class's Ready condition instead.";
+    return causeThen(`${server} was replaced`, advice, otherwise);
+  }
+  if (problem !== undefined) return causeThen(normalize(problem.message), advice);
+  const otherwise = "If the server still exists, an administrator must add it instead.";
+  return causeThen(`${server} is not in the list of servers`, advice, otherwise);
 }
 
 /** Describes a server that is missing from the list, unless it is one of those that have never responded. */

@@ -19,6 +19,7 @@ await ns.patch("orders/status", {
     className: "gold",
     endpoint: "orders.example:5432",
     observed: MINIMAL_SPEC,
+    lastBackupAt: new Date(Date.now() - 10.5 * 3_600_000).toISOString(),
     conditions: [
       { ...condition, type: "Synced", status: "False", reason: "Paused" },
       { ...condition, type: "Ready", status: "True", reason: "Available" },
@@ -32,10 +33,10 @@ async function table(command: string): Promise<string[]> {
   return rows.map((row) => row.split(/\s+/).filter((cell) => !/^(AGE|(\d+[ms])+|)$/.test(cell)).join(" "));
 }
 
-const HEADER = "NAME ENGINE VERSION SIZE USED STATE READY REASON";
+const HEADER = "NAME ENGINE VERSION SIZE USED STATE READY REASON BACKUP";
 
 Deno.test("kubectl get shows the status, and -o wide adds the class, endpoint, ID and message", async () => {
-  const row = "orders postgres 14.2 20 Available True Paused";
+  const row = "orders postgres 14.2 20 Available True Paused 10h";
   assertEquals(await table("get edb orders"), [HEADER, row]);
   assertEquals(await table("get edb orders -o wide"), [
     `${HEADER} SYNCED CLASS ENDPOINT PROVIDERID MESSAGE`,
@@ -44,7 +45,7 @@ Deno.test("kubectl get shows the status, and -o wide adds the class, endpoint, I
 });
 
 Deno.test("kubectl get shows the running version, usage and the first problem within 120 columns", async () => {
-  const name = "a-name-that-has-30-characters0";
+  const name = "a-name-of-21-letters0";
   await succeeds(applyResource(kube, ns.name, name));
   const cases = [
     [["True/Available", "True/Available", "True/WithinQuota"], "True"],

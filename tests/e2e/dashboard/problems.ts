@@ -64,6 +64,23 @@ browserTest("a database's page opens with the progress that its Ready condition 
   assert(await page.$eval(".lead", (lead) => lead.getBoundingClientRect().bottom < innerHeight));
 });
 
+browserTest(
+  "a database's page starts with its summary, and shows the active state legibly",
+  async (browser) => {
+    const row = sampleRow({ state: "Drifted", detail: "Drifted.spec.updating" });
+    await using operator = serveSamples([], [sampleDetail(row)]);
+    for (const display of [{ width: 1_440, height: 900 }, PHONE]) {
+      const { page } = await openPage(browser, display);
+      await page.goto(`${operator.url}/databases/shop/orders`);
+      await page.waitForFunction(() => {
+        const title = document.querySelector(".diagram .active .title")?.getBoundingClientRect();
+        return title && title.left > 0 && title.right < innerWidth && title.height > 14;
+      });
+      assert(await page.$eval(".summary", (summary) => summary.getBoundingClientRect().bottom < innerHeight));
+    }
+  },
+);
+
 browserTest("the dashboard reports classes and databases on a PostgreSQL server", async (browser, t) => {
   await using cleanup = new AsyncDisposableStack();
   const server = cleanup.adopt(await newServer(16), (server) => server.stop());
@@ -119,11 +136,10 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
       assertStringIncludes(await textOf(page, ".fields"), "citext");
       assertEquals((await page.$eval("main", (main) => main.innerText)).match(/Ready/g), ["Ready"]);
       await waitForText(page, "hibernating", ".actor");
-      for (
-        const text of ["Mi of 1Gi", "kubectl edb connect shop -n default", "shop-connection", "ReadOnly"]
-      ) {
-        await waitForText(page, text, ".access");
+      for (const text of ["Mi of 1Gi", "kubectl edb connect shop -n default", "shop-connection"]) {
+        await waitForText(page, text, ".summary");
       }
+      await waitForText(page, "ReadOnly", ".secrets");
     },
   );
 
@@ -181,7 +197,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
     await page.goto(`${operator.url}/databases/default/taken`);
     await waitForText(page, "Blocked", ".status-line");
     assertNotMatch(await textOf(page, ".actor"), /Next action/);
-    assertEquals(await textOf(page, ".access .command"), "");
+    assertEquals(await textOf(page, ".summary .command"), "");
   });
 
   await step("a failing class shows its cause, even if no resource uses it", async () => {

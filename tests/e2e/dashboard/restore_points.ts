@@ -1,9 +1,7 @@
 /** Tests that a database's page leads back to its data, with real servers and the real plugin. */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { generateX25519Identity } from "age-encryption";
 import { eventually } from "../../support/eventually.ts";
 import { sql } from "../postgres/support.ts";
-import { CLASSES, SECRETS } from "../providers/cluster.ts";
 import { inOrder } from "../support/steps.ts";
 import { openPage, textOf, waitForText } from "./browser.ts";
 import { startShop } from "./shop.ts";
@@ -11,7 +9,7 @@ import { browserTest } from "./suite.ts";
 
 browserTest("a database's page lists its restore points, and offers the best", async (browser, t) => {
   await using stack = new AsyncDisposableStack();
-  const { operator, reader, jobs, old, next, directory } = await startShop(stack);
+  const { operator, reader, jobs, old, next, addBucket } = await startShop(stack);
   await reader.query("CREATE TABLE orders AS SELECT 1", "shop");
   await reader.run("kubectl edb copy shop saved");
 
@@ -30,7 +28,7 @@ browserTest("a database's page lists its restore points, and offers the best", a
     };
     const checkPage = async () => {
       await page.waitForSelector('.transfer progress[value^="0."]', { timeout: 240_000 });
-      assertEquals(await textsOf(".transfer h2, .track [aria-current]"), ["Move", "filling"]);
+      assertEquals(await textsOf(".transfer h2, .track [aria-current]"), ["Move", "loading"]);
       assertMatch((await textsOf(".transfer .end")).join(), new RegExp(`:${old.port}.*:${next.port}`));
       assertEquals(await textsOf(".track li:not(.passed):has(.no-return) span"), ["committing"]);
       await page.locator(".transfer a").click();
@@ -40,7 +38,8 @@ browserTest("a database's page lists its restore points, and offers the best", a
       reader.run("kubectl edb move shop --version=18 --yes"),
       checkPage().finally(() => jobs.get = get),
     ]);
-    await page.waitForSelector(".transfer.success .passed .no-return");
+    await waitForText(page, "Complete", ".transfer.ended");
+    assertEquals(await textsOf(".transfer progress, .track"), []);
     await waitForText(page, `Moved the database to 127.0.0.1:${next.port}`, ".timeline");
     assertNotMatch((await textsOf(".timeline summary")).join(), /[{}]/);
   });
@@ -55,6 +54,7 @@ browserTest("a database's page lists its restore points, and offers the best", a
     await reader.run("kubectl edb copy shop latest");
     await sql(next, `DROP DATABASE ${await reader.secret("shop-connection", "database")} WITH (FORCE)`);
     await waitForText(page, "ExternalMissing", ".lead");
+    assertEquals(await textsOf(".transfer"), []);
     const command = await textOf(page, ".lead .command pre");
     assertEquals(command, "kubectl edb restore shop --from=latest -n default");
     assertNotMatch((await textsOf(".command")).join(), /Recreate/);
@@ -63,26 +63,22 @@ browserTest("a database's page lists its restore points, and offers the best", a
   });
 
   await step("with a bucket, it shows the backup and both ages, and the class shows the bucket", async () => {
-    const data = { ageIdentity: btoa(await generateX25519Identity()) };
-    await operator.kube("POST", SECRETS, {
-      apiVersion: "v1",
-      kind: "Secret",
-      metadata: { name: "key" },
-      data,
-    });
-    await Deno.mkdir(`${directory}/bucket`);
-    const backups = { url: `file://${directory}/bucket`, secretRef: { name: "key" } };
-    await operator.kube("PATCH", `${CLASSES}/postgres`, { spec: { backups } });
+    assertEquals(await textsOf(".last-backup time"), []);
+    const url = await addBucket();
     await eventually(
       "both ages",
-      async () => (await textsOf(".restore-points .stats time")).length === 2,
+      async () => /(ago|now)Last verified/.test(await textOf(page, ".summary")),
       240_000,
       500,
     );
     assertMatch(await textOf(page, ".restore-points"), /backup\/.*Ki · verified/s);
     assertMatch((await textsOf(".conditions li.True")).join(), /BackedUp/);
+    await page.goto(operator.url);
+    await page.locator('select:has([value="ok"])').fill("ok");
+    await waitForText(page, "Showing", ".match-count");
+    await waitForText(page, "default/shop", ".tr:has(.last-backup time)");
     await page.goto(`${operator.url}/classes`);
-    await waitForText(page, backups.url, "main");
+    await waitForText(page, url, "main");
   });
   assertEquals(errors, []);
 });

@@ -11,11 +11,14 @@ import { startShop } from "./shop.ts";
 
 await buildDashboard();
 await using stack = new AsyncDisposableStack();
-const { operator, reader } = await startShop(stack);
-const { page } = await openPage(stack.use(await openBrowser()), { width: 1_280, height: 1_245 });
+const { operator, reader, addBucket } = await startShop(stack);
+const { page } = await openPage(stack.use(await openBrowser()), { width: 1_280, height: 1_330 });
 await page.emulateMediaFeatures([{ name: "prefers-reduced-motion", value: "reduce" }]);
 await page.goto(`${operator.url}/databases/default/shop`);
 
+await reader.query("CREATE TABLE products AS SELECT 1 AS id", "shop");
+await addBucket();
+await page.waitForSelector(".summary ::-p-text(Last verified)", { timeout: 120_000 });
 await operator.crash("shop");
 await waitForText(page, "Actor restarted", ".timeline");
 // Enough data for the restore to take several seconds.
@@ -23,7 +26,7 @@ await reader.query("CREATE TABLE orders AS SELECT generate_series(1, 5000000) AS
 await reader.run("kubectl edb copy shop before-migration");
 const restored = reader.run("kubectl edb restore shop --from=before-migration --yes");
 await page.waitForFunction(
-  () => (document.querySelector<HTMLProgressElement>(".transfer progress")?.value ?? 0) > 0.3,
+  () => (document.querySelector<HTMLProgressElement>("[aria-label=Restore] progress")?.value ?? 0) > 0.3,
   { timeout: 120_000 },
 );
 await page.screenshot({

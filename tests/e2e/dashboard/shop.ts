@@ -1,6 +1,7 @@
 /** Runs the operator with PostgreSQL 15 and 18, local Jobs and the plugin. @module */
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
+import { generateX25519Identity } from "age-encryption";
 import { LocalJobs } from "../../../src/kube/local_jobs/jobs.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { shellEnv } from "../../docs/run.ts";
@@ -39,5 +40,19 @@ export async function startShop(stack: AsyncDisposableStack) {
   const spec = { className: "postgres", engine: "postgres", version: "15", sizeGb: 1 };
   await create(DATABASES, "ExternalDatabase", "shop", spec);
   await reader.ready("shop");
-  return { operator, reader, jobs, old, next, directory };
+  /** Gives the class a bucket, and returns its URL. */
+  const addBucket = async () => {
+    const data = { ageIdentity: btoa(await generateX25519Identity()) };
+    await operator.kube("POST", SECRETS, {
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { name: "key" },
+      data,
+    });
+    await Deno.mkdir(`${directory}/bucket`);
+    const backups = { url: `file://${directory}/bucket`, secretRef: { name: "key" } };
+    await operator.kube("PATCH", `${CLASSES}/postgres`, { spec: { backups } });
+    return backups.url;
+  };
+  return { operator, reader, jobs, old, next, addBucket };
 }

@@ -333,6 +333,7 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
       await Promise.all([classIs("False", cure), notReady("new", cure)]);
     }
     await notReady("on-a", "carried over");
+    await classIs("False", provider === "postgres" ? "kubectl edb recover" : "new resources");
     await cluster.until(
       "it has drifted",
       async () => (await cluster.get("on-a"))!.status!.state === "Drifted",

@@ -1,6 +1,5 @@
 /** The ages that the alerts use exist exactly for the databases that should get backups and trials. @module */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { MAX_LISTED_BACKUPS } from "../../../src/api/backups.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { createMetrics } from "../../../src/telemetry/prometheus.ts";
@@ -43,20 +42,18 @@ backupTest("every write has the time of the last listed backup, until that expir
   assertEquals([statusAge(rig), [...agreements]], [undefined, [true]]);
 });
 
-backupTest(
-  "many requested backups do not hide the last scheduled one",
-  { verifyInterval: "0s" },
-  async (rig) => {
-    rig.create();
-    await rig.world.run(SWEEP);
-    for (let n = 0; n < MAX_LISTED_BACKUPS; n++) {
-      await rig.ask({ kind: "Backup" });
-      await rig.world.run(SWEEP);
-    }
-    await rig.skip(2 * DAY);
-    assertEquals(statusAge(rig), 0);
-  },
-);
+backupTest("a database that replaces a lost one does not inherit its last backup", {}, async (rig) => {
+  const { world, status } = rig;
+  await rig.backedUp("orders", { onMissing: "Recreate" });
+  const { providerId, lastBackupAt } = status();
+  const seen = new Set<string | undefined>();
+  world.store.listen(() => {
+    if (status().providerId !== providerId) seen.add(status().lastBackupAt);
+  });
+  world.cloud.remove(providerId!);
+  await world.waitFor(() => rig.listed().length === 2, 3 * SWEEP, 1_000);
+  assertEquals([seen.size, seen.has(lastBackupAt)], [2, false]);
+});
 
 backupTest("the ages are known while a new process cannot list the bucket", {}, async (rig) => {
   await rig.backedUp();

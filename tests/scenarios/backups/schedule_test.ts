@@ -72,6 +72,7 @@ backupTest(
 
     world.cluster.setStatus("default", "orders", {});
     await world.run(SWEEP);
+    assertEquals(rig.status().lastBackupAt, rig.status().restorePoints![0]!.dataTime);
     assertEquals([rig.listed(), jobs.started], [[backup], 2]);
   },
 );

@@ -65,6 +65,8 @@ for (const how of ["a recovery", "a takeover"]) {
   test(`after ${how}, backup/latest passes over the returned cluster, and warns`, async (first, regions) => {
     const second = await fork(first, regions, how);
     await run(second, RECOVER, 0, [1, 2]);
+    const { lastBackupAt, latestBackup, restorePoints } = second.get("orders")!.status!;
+    assertEquals(lastBackupAt, restorePoints!.find(({ name }) => name === latestBackup!.point)!.dataTime);
     assertStringIncludes(await run(second, LATEST, 0, [1, 2]), '"first"');
     assertStringIncludes(second.warnings, '"first"');
     first.halt();

@@ -64,6 +64,8 @@ function rowConditions(
   const synced = currentCondition(runner, "Synced");
   const quota = currentCondition(runner, "WithinQuota");
   const backedUp = currentCondition(runner, "BackedUp");
+  // A problem with backups must not make a database that is still being created look blocked.
+  const relevant = ready?.status === "True" ? [synced, quota, backedUp] : [ready, synced, quota];
   return {
     ready: ready?.status ?? "Unknown",
     reason: ready?.reason ?? "Pending",
@@ -75,7 +77,7 @@ function rowConditions(
     },
     ...(quota?.status === "False" && { overQuota: { reason: quota.reason, message: quota.message } }),
     ...(backedUp && backedUp.status !== "True" && { notBackedUp: backedUp }),
-    ...(needsAttention([ready, synced, quota, backedUp], runner) && { attention: true }),
+    ...(needsAttention(relevant, runner) && { attention: true }),
   };
 }
 

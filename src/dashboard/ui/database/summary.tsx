@@ -1,5 +1,6 @@
 /** The facts at the top of a database's page. @module */
 import type { JSX } from "preact";
+import { isDown } from "../../model/fleet.ts";
 import type { DatabaseDetail } from "../../model/responses.ts";
 import { LastBackup } from "../last_backup.tsx";
 import { now } from "../live/model.ts";
@@ -16,7 +17,10 @@ export function Summary({ row, backups, secrets }: DatabaseDetail): JSX.Element 
       <Stat name="Last backup" note={backupNote({ row, backups })}>
         <LastBackup row={row} />
       </Stat>
-      <Stat name={row.used === undefined ? "Size" : "Usage"}>
+      <Stat
+        name={row.used === undefined ? "Size" : "Usage"}
+        note={isDown(row) ? "When last seen" : undefined}
+      >
         <Usage row={row} />
       </Stat>
       <Stat name="Endpoint" note={row.className && displayText(`Class ${row.className}`)}>

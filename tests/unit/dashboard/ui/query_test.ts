@@ -46,6 +46,21 @@ Deno.test("sorts by urgency and then by name", async () => {
   assertEquals(rows[0]?.name, "d");
 });
 
+Deno.test("sorts and filters by the last backup", () => {
+  const rows = [
+    sampleRow({ name: "a", lastBackupAt: at(-60) }),
+    sampleRow({ name: "b", lastBackupAt: at(-600), notBackedUp: { reason: "BackupFailed" } }),
+    sampleRow({ name: "c" }),
+  ];
+  const names = (search: string) => selectRows(rows, parseFilter(search)).map(({ name }) => name).join("");
+  assertEquals(["sort=backup", "backup=ok", "backup=problem", "backup=none"].map(names), [
+    "cba",
+    "a",
+    "b",
+    "c",
+  ]);
+});
+
 Deno.test("each filter matches its field, and a search requires every word", () => {
   const rows = sampleFleet(3_000);
   const only = (search: string) => selectRows(rows, parseFilter(search));

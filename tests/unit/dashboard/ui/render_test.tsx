@@ -9,6 +9,8 @@ import { apiRoutes } from "../../../../src/dashboard/server/api/routes.ts";
 import type { DatabaseDetail, FleetOverview } from "../../../../src/dashboard/model/responses.ts";
 import type { FleetView } from "../../../../src/dashboard/server/api/view.ts";
 import { detailOf } from "../../../../src/dashboard/server/operator/detail.ts";
+import { fleetRows } from "../../../../src/dashboard/server/operator/rows.ts";
+import { DAY } from "../../../scenarios/backups/backup_rig.ts";
 import { lossTest } from "../../../scenarios/recovery/loss_rig.ts";
 import { systemClock } from "../../../../src/util/clock.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
@@ -144,7 +146,7 @@ Deno.test("the database view shows the active state, fields, conditions, next ac
       "sizeGb is 20 and is being changed to 40",
       "status update pending",
       "in 42 s",
-      "9 s ago",
+      ">9 s<",
       "differs",
       "Rate exceeded",
     ]
@@ -157,17 +159,41 @@ Deno.test("the database view shows the active state, fields, conditions, next ac
 });
 
 lossTest("a lost database's page gives the cause once, and claims no field to be in sync", async (rig) => {
+  await rig.ask({ kind: "Backup" });
   await rig.lose();
   const [runner] = rig.world.processes[0]!.operator.supervisor.runners;
   const detail = detailOf(runner!, rig.history.of(runner!.object.metadata.uid)!.toJSON(), rig.world.clock);
   fleet([detail.row]);
   const html = await show("/databases/default/orders", detail);
+  assertNotMatch(html, /panel transfer|database found/);
   const cause = renderToString(h(Fragment, {}, detail.row.message.slice(0, 80)));
   assertEquals([html.split(cause).length - 1, html.includes("in sync"), html.includes("last seen")], [
     1,
     false,
     true,
   ]);
+});
+
+lossTest("the list shows the last backup, and warns if the next one fails", async (rig) => {
+  rig.bucket.fault = "down";
+  await rig.skip(DAY);
+  fleet(fleetRows(rig.process.operator, rig.world.clock));
+  const html = await show("/");
+  assertEquals(/class="last-backup"><time datetime="(.*?)"/i.exec(html)![1], rig.status().lastBackupAt);
+  assertEquals(model.overview.value!.problems.map(({ level }) => level.key), ["warning"]);
+});
+
+Deno.test("a ready class shows nothing red for a call that is repeated", async () => {
+  const summary = sampleSummary([]);
+  const account = {
+    ...summary.accounts[0]!,
+    problem: undefined,
+    servers: [],
+    failuresLastMinute: { busy: 1 },
+  };
+  fleet([], { summary: () => ({ ...summary, accounts: [account] }) });
+  const html = await show("/classes");
+  assertEquals([html.includes("busy 1"), html.includes("danger")], [true, false]);
 });
 
 Deno.test("every reason has a linkable help entry", async () => {
