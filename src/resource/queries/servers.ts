@@ -70,16 +70,21 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
  * the message refers to the class's Ready condition, which explains what to do if the data was migrated.
  */
 function lostWithServer(ctx: Context, { problem, closed }: Pick<ServerView, "problem" | "closed">): string {
-  const server = `Server ${ctx.object.status?.endpoint ?? ownServer(ctx)}`;
+  const { endpoint, providerId = "" } = ctx.object.status ?? {};
   const advice = recoveryAdvice(ctx);
   if (closed !== undefined) {
     const otherwise =
       "If the data was carried over to the new server, ask an administrator to follow the class's Ready condition instead.";
-    return causeThen(`${server} was replaced`, advice, otherwise);
+    return causeThen(`The server at ${endpoint} was replaced`, advice, otherwise);
   }
   if (problem !== undefined) return causeThen(normalize(problem.message), advice);
   const otherwise = "If the server still exists, an administrator must add it instead.";
-  return causeThen(`${server} is not in the list of servers`, advice, otherwise);
+  return causeThen(absenceOf(serverOf(providerId), endpoint), advice, otherwise);
+}
+
+function absenceOf(identity: string, endpoint: string | undefined): string {
+  const location = endpoint === undefined ? "" : ` (${endpoint})`;
+  return `Server ${identity}${location} is not in the list of servers`;
 }
 
 /** Describes a server that is missing from the list, unless it is one of those that have never responded. */
@@ -88,8 +93,7 @@ function notListed(
   endpoint: string | undefined,
   unidentified: readonly ServerView[],
 ): string {
-  const location = endpoint === undefined ? "" : ` (${endpoint})`;
-  const cause = `Server ${identity}${location} is not in the list of servers`;
+  const cause = absenceOf(identity, endpoint);
   if (unidentified.length === 0) return `${cause}. If it still exists, an administrator must add it`;
   const candidates = unidentified.map(({ address }) => address).join(" or ");
   return `${cause}, unless it is ${candidates}, which is unavailable`;
