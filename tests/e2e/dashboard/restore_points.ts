@@ -54,7 +54,7 @@ browserTest("a database's page lists its restore points, and offers the best", a
     await reader.run("kubectl edb copy shop latest");
     await sql(next, `DROP DATABASE ${await reader.secret("shop-connection", "database")} WITH (FORCE)`);
     await waitForText(page, "ExternalMissing", ".lead");
-    assertEquals(await textsOf(".transfer"), []);
+    assertEquals(await textsOf(".panel.transfer"), []);
     const command = await textOf(page, ".lead .command pre");
     assertEquals(command, "kubectl edb restore shop --from=latest -n default");
     assertNotMatch((await textsOf(".command")).join(), /Recreate/);
