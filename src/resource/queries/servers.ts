@@ -50,7 +50,7 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   const atEndpoint = [...unidentified, ...servers].filter((server) => server.endpoint === endpoint);
   const { problem, closed, reachable } = [...matches.filter(({ spare }) => !spare), ...atEndpoint][0] ?? {};
   const cause = problem?.message ?? closed ?? notListed(own, endpoint, unidentified);
-  if (isLostWithServer(ctx)) return lostWithServer(ctx, cause, closed !== undefined);
+  if (isLostWithServer(ctx)) return no("AwaitingRecovery", lostWithServer(ctx, { problem, closed }));
   const reason = problem === undefined ? "ProviderUnavailable" : readFailureReason(problem);
   const mayReturnSoon = (problem !== undefined || unidentified.length > 0) &&
     now - serversChangedAt < LONG_OUTAGE_MS;
@@ -66,14 +66,25 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
 }
 
 /**
- * Returns the condition of a resource whose server is gone. If another server now responds at its address,
+ * Returns the message of a resource whose server is gone. If another server now responds at its address,
  * the message refers to the class's Ready condition, which explains what to do if the data was migrated.
  */
-function lostWithServer(ctx: Context, cause: string, isReplaced: boolean): ConditionValue {
-  const replaced =
-    `The server at ${ctx.object.status?.endpoint} was replaced. Ask an administrator to check ` +
-    "that the database was not carried over to the new one, as the class's Ready condition explains";
-  return no("AwaitingRecovery", causeThen(isReplaced ? replaced : normalize(cause), recoveryAdvice(ctx)));
+function lostWithServer(ctx: Context, { problem, closed }: Pick<ServerView, "problem" | "closed">): string {
+  const { endpoint, providerId = "" } = ctx.object.status ?? {};
+  const advice = recoveryAdvice(ctx);
+  if (closed !== undefined) {
+    const otherwise =
+      "If the data was carried over to the new server, ask an administrator to follow the class's Ready condition instead.";
+    return causeThen(`The server at ${endpoint} was replaced`, advice, otherwise);
+  }
+  if (problem !== undefined) return causeThen(normalize(problem.message), advice);
+  const otherwise = "If the server still exists, an administrator must add it instead.";
+  return causeThen(absenceOf(serverOf(providerId), endpoint), advice, otherwise);
+}
+
+function absenceOf(identity: string, endpoint: string | undefined): string {
+  const location = endpoint === undefined ? "" : ` (${endpoint})`;
+  return `Server ${identity}${location} is not in the list of servers`;
 }
 
 /** Describes a server that is missing from the list, unless it is one of those that have never responded. */
@@ -82,8 +93,7 @@ function notListed(
   endpoint: string | undefined,
   unidentified: readonly ServerView[],
 ): string {
-  const location = endpoint === undefined ? "" : ` (${endpoint})`;
-  const cause = `Server ${identity}${location} is not in the list of servers`;
+  const cause = absenceOf(identity, endpoint);
   if (unidentified.length === 0) return `${cause}. If it still exists, an administrator must add it`;
   const candidates = unidentified.map(({ address }) => address).join(" or ");
   return `${cause}, unless it is ${candidates}, which is unavailable`;

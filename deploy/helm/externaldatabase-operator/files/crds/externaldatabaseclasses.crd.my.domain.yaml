@@ -670,7 +670,7 @@ spec:
                         description: True if the server's URL has cordoned=true, so that it gets no new databases, except for copies that fit nowhere else.
                         type: boolean
                       databases:
-                        description: Number of managed databases on the server at the last poll, including retained and locked ones.
+                        description: Number of managed databases on the server at the last poll or created since, including retained and locked ones.
                         type: integer
                         minimum: 0
                         format: int32
