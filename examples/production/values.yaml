@@ -9,6 +9,7 @@ image:
 # docs/tasks/administrator/prepare-for-production.md#restrict-the-operator
 # connectionSecrets: { scope: none }
 # classSecrets: [postgres-servers, backups]
+# For another service than Amazon S3, list the host and port of AWS_ENDPOINT_URL.
 # allowNet: ["HOST:PORT", "BUCKET.s3.REGION.amazonaws.com:443"]
 
 # The alerts tell you when backups stop. These need the Prometheus Operator.

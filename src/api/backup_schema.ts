@@ -13,7 +13,7 @@ import { matching, text } from "./rules.ts";
 
 const BUCKET_URL = matching(
   new RegExp("^(s3:[/][/][a-z0-9][a-z0-9.-]*([/][A-Za-z0-9_][A-Za-z0-9_.=-]*)*[/]?|file:[/][/][/].+)$"),
-  "must have the form s3://bucket/prefix, with only letters, digits, _, ., = and - between the slashes",
+  "must have the form s3://bucket/prefix, with a lowercase bucket name, and only letters, digits, _, ., = and - in the prefix",
 );
 
 const TIME_OF_DAY = matching(/^([01][0-9]|2[0-3]):[0-5][0-9]$/, 'must be a time in UTC, such as "02:00"');

@@ -21,7 +21,7 @@ export async function helmReadme(): Promise<string> {
     "That repository has files to start from in `examples/production/`. Read `docs/tasks/administrator/install.md` before you upgrade or uninstall.",
     "## Use as a dependency",
     "A parent chart can list this one with an `alias`, and with `condition: NAME.enabled`. The chart itself ignores `enabled` and `global`.",
-    "The guides assume that the Deployment and its ServiceAccount are named `externaldatabase-operator`, so set `fullnameOverride` to that. Put classes and databases in a later release, because Helm needs their CRDs first.",
+    "The guides assume that the Deployment and its ServiceAccount are named `externaldatabase-operator`, so set `fullnameOverride` to that. In place of their `helm` commands, upgrade the parent. Put classes and databases in a later release, because Helm needs their CRDs first.",
     "## Values",
     fenced("yaml", values.trim()),
   );

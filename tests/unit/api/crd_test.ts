@@ -34,6 +34,7 @@ Deno.test("the status has only the top-level fields that are meant for users", (
     "identifier",
     "incarnation",
     "internal",
+    "lastBackupAt",
     "lastHandledReconcile",
     "latestBackup",
     "lostProviderId",

@@ -109,7 +109,7 @@ spec:
                       maxLength: 512
                       x-kubernetes-validations:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^(s3:[/][/][a-z0-9][a-z0-9.-]*([/][A-Za-z0-9_][A-Za-z0-9_.=-]*)*[/]?|file:[/][/][/].+)$"))
-                          message: must have the form s3://bucket/prefix, with only letters, digits, _, ., = and - between the slashes
+                          message: must have the form s3://bucket/prefix, with a lowercase bucket name, and only letters, digits, _, ., = and - in the prefix
                           optionalOldSelf: true
                       description: Where the backups are stored, as s3://bucket/prefix. With the flag --local-jobs, a file:// URL also works.
                     secretRef:
