@@ -21,6 +21,11 @@ export class StoryPlayer {
   readonly #lost = new Set<Region>();
   /** The clusters in which the administrator has chosen an end of a fork. */
   readonly #hasChosen = new Set<Region>();
+  /**
+   * Whether the applications went on with a new, empty database, which the oracle's exemption allows. Nothing in
+   * the bucket tells that from a staging cluster's database of the same name, so later classes must list its cluster.
+   */
+  #hasStartedOver = false;
   #rows = 0;
 
   constructor(
@@ -129,7 +134,7 @@ export class StoryPlayer {
     const lists = { complete: [...this.#lost].map(({ id }) => id), stale, empty: [] };
     const next = this.#add(
       step.hasLateBucket ? undefined : bucket,
-      lists[isPromotion ? "complete" : step.list ?? "complete"],
+      lists[isPromotion || this.#hasStartedOver ? "complete" : step.list ?? "complete"],
     );
     next.takesBackups = !step.staysWithoutBackup;
     if (isPromotion) next.mirror(old);
@@ -138,6 +143,7 @@ export class StoryPlayer {
     next.configure({ bucket });
     await this.#recover(next);
     if (!this.#oracle.isExempt) this.#oracle.check(next);
+    else this.#hasStartedOver ||= next.rows?.length === 0;
     await this.#use(next, isPromotion ? "liveData" : "backup", step);
   }
 
@@ -196,8 +202,8 @@ export class StoryPlayer {
     const named = output.includes("name an older point") && !region.rows?.length
       ? `restore orders --from=${wanted} --yes`
       : undefined;
-    // A database that started empty and never had a backup can get only an earlier database's.
-    const [listed] = wanted === undefined ? /(?<=restore --from: )[\w/-]+/.exec(output) ?? [] : [];
+    // If the applications' database left no backup, only those of a purged one may remain.
+    const [listed] = this.#oracle.isExempt ? /(?<=restore --from: )[\w/-]+/.exec(output) ?? [] : [];
     const command = known ?? commands[0] ?? named ?? (listed && `restore orders --from=${listed} --yes`);
     // After failing back, the database in use is not replaced with the one that the applications have left.
     // Nor is the end that was chosen at a fork replaced with the rejected one.
