@@ -202,8 +202,8 @@ export class StoryPlayer {
     const named = output.includes("name an older point") && !region.rows?.length
       ? `restore orders --from=${wanted} --yes`
       : undefined;
-    // If the applications' database left no backup, only those of a purged one may remain.
-    const [listed] = this.#oracle.isExempt ? /(?<=restore --from: )[\w/-]+/.exec(output) ?? [] : [];
+    // A database that started empty and never had a backup can get only an earlier database's.
+    const [listed] = wanted === undefined ? /(?<=restore --from: )[\w/-]+/.exec(output) ?? [] : [];
     const command = known ?? commands[0] ?? named ?? (listed && `restore orders --from=${listed} --yes`);
     // After failing back, the database in use is not replaced with the one that the applications have left.
     // Nor is the end that was chosen at a fork replaced with the rejected one.
@@ -211,8 +211,10 @@ export class StoryPlayer {
     if (known !== undefined) this.#hasChosen.add(region);
     if (command !== undefined && !isInUse) return void await region.edb(command);
     const [, ids] = /"kubectl annotate edb orders [^"]*=([^"]+)"/.exec(output) ?? [];
+    // If the applications' database left no backup, a rehearsal's may be the only one that is not purged.
+    const mustStartOver = this.#oracle.isExempt && output.includes("Other clusters with such backups");
     // A database that already has the rows needs no earlier one.
-    if (ids !== undefined && region.rows?.length) {
+    if (ids !== undefined && (region.rows?.length || mustStartOver)) {
       region.store.annotate(region.get("orders")!.metadata, skipping(ids).annotations);
     }
   }
