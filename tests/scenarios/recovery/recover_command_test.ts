@@ -111,6 +111,11 @@ lossTest(
     rig.configure({}, { backups: undefined });
     await rig.lose();
     await exitsWith(1, rig);
+    // An earlier version's status does not name the last backup.
+    const { lastBackup: _, ...internal } = rig.status().internal!;
+    rig.world.cluster.setStatus("default", "orders", { ...rig.status(), internal });
+    await rig.world.run(SWEEP);
+    await exitsWith(1, rig);
     assertEquals(rig.open(), ["b"]);
     rig.configure({});
   },

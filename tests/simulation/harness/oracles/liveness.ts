@@ -597,6 +597,8 @@ function adoptionProblem(
 ): string | undefined {
   const record = world.cloud.get(id);
   const rejected = expectReason(object, "CreateFailed", "UpdateFailed");
+  // An import's manifest still names its database after someone has dropped that.
+  if (record === undefined && awaitsDroppedData(world, object)) return undefined;
   if (record?.account !== ACCOUNT) return hidesAbsence(world, object) ? undefined : rejected;
   if (isRefused(world, safety, object, record)) return undefined;
   const repoints = (object.status?.providerId ?? id) !== id;
