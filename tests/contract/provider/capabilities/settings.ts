@@ -24,14 +24,14 @@ export async function settingsContract(t: Deno.TestContext, contract: Contract):
     const stateOf = ({ configuration }: Database) => configuration?.settings?.[name];
     const createWith = (value: string) => created({ password, settings: { [name]: value } });
 
-    async function assertHas(database: Database, value: string) {
+    const assertHas = async (database: Database, value: string) => {
       assertEquals(
         { applied: String(await read(database)), reported: stateOf(database)?.actual },
         { applied: value, reported: value },
       );
-    }
+    };
 
-    async function updateTo(database: Database, value: string) {
+    const updateTo = async (database: Database, value: string) => {
       const { id, engine, version, sizeGb } = database;
       const spec = { engine, version, sizeGb, parameters: { [name]: value } };
       await provider.update(id, modifyRequestOf(driftOf(spec, database).change, spec, database), CALL);
@@ -39,7 +39,7 @@ export async function settingsContract(t: Deno.TestContext, contract: Contract):
         const current = await provider.get(id, CALL);
         return current.state === "Available" && stateOf(current)?.pending === undefined && current;
       });
-    }
+    };
 
     await t.step(`applies and reports the setting ${name}`, async () => {
       assert(first !== second, "A single value could be the default");
