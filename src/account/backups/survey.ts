@@ -61,7 +61,8 @@ export function survey(
   let complete = true;
   for (const [databaseKey, series] of Map.groupBy(absent.sort(byPath), ({ databaseKey }) => databaseKey)) {
     const everywhere = catalog.ofDatabase(databaseKey);
-    // Its data went on in the database that it was restored into, so whoever takes that over has the newest.
+    // If this database was restored into a new one with the same name, also check the new one.
+    // A cluster that has taken over the new database has the newest data of both.
     const successors = restoreTimeIn(series) === undefined ? [] : catalog.named(series[0]!);
     if (!require(everywhere) || !require(successors)) {
       complete = false;

@@ -21,7 +21,7 @@ const UNDECIDED = "The operator has not checked it yet. Repeat the command.";
 /** How many restore points of one resource the summary names. */
 const POINTS_SHOWN = 5;
 
-/** Why recoveries have failed, by `namespace/name`. */
+/** The error message of each failed recovery, by the resource's `namespace/name`. */
 type Failures = ReadonlyMap<string, string>;
 
 /**

@@ -49,7 +49,7 @@ export function lastBackupAt(ctx: Context): string | undefined {
   return lastBackupIn(ctx, { ...ctx.object.status });
 }
 
-/** Returns `lastBackupAt` for a status, which need not have been written yet. */
+/** Computes `lastBackupAt` from the restore points in `status`, so that one write can update both fields. */
 export function lastBackupIn(
   { object, view }: Context,
   status: Pick<ExternalDatabaseStatus, "providerId" | "restorePoints" | "internal">,

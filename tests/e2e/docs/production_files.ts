@@ -11,7 +11,7 @@ type File = "values" | "class" | "database";
 export class ProductionFiles {
   private constructor(private readonly directory: string) {}
 
-  /** Copies the files, and fills them in. Without a bucket, the class has no backups. */
+  /** Copies the files, and replaces their placeholders. Without `bucket`, removes the class's `backups`. */
   static async copyTo(
     directory: string,
     { version, bucket, registry = "registry.example/" }: {

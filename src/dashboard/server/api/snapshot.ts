@@ -70,7 +70,7 @@ function countBy(rows: readonly FleetRow[], key: (row: FleetRow) => string): Rec
   return Object.fromEntries(counts.sort(([, m], [, n]) => n - m).slice(0, MAX_COUNTED_KEYS));
 }
 
-/** Yields every problem. One resource can have several failing conditions, and lost data. */
+/** Yields every problem. A resource has one for each failing condition, and another if it has lost data. */
 function* problemsOf(
   rows: readonly FleetRow[],
 ): Iterable<{ level: Health; reason: string; problem: ResourceProblem }> {

@@ -204,7 +204,7 @@ function Row({ row, index, height, isTabStop, onFocus }: {
   );
 }
 
-/** Returns the state, in the form that `kubectl edb status` has. */
+/** Returns the text of the State column, such as "Available (paused)". */
 function stateLabel(row: FleetRow): string {
   const standstill = standstillOf(row);
   if (standstill) return `${row.state} (${standstill.toLowerCase()})`;
