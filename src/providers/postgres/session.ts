@@ -272,7 +272,7 @@ export class ServerPool {
   }
 
   async #run<T>(call: Call, work: Work<T>, signal: AbortSignal): Promise<T> {
-    const client = await this.#tryMutex(signal);
+    const client = await this.#connect(signal);
     this.kept?.keepOpen();
     let held = true;
     const release = (clean: boolean) => {
@@ -323,7 +323,7 @@ export class ServerPool {
     await Promise.all([earlier, ...pools.map((pool) => pool.end())]);
   }
 
-  async #tryMutex(signal: AbortSignal): Promise<PoolClient> {
+  async #connect(signal: AbortSignal): Promise<PoolClient> {
     const { address: { sslmode, connectMs }, clock, timeoutMs } = this.options;
     const tlsFirst = sslmode !== "disable" && sslmode !== "allow";
     const transports = sslmode === "prefer" || sslmode === "allow" ? [tlsFirst, !tlsFirst] : [tlsFirst];
