@@ -788,6 +788,14 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["if (!isCurrent)", "if (false)"],
     test: [MOVE_STEPS, "was made from has changed"],
   },
+  "a slow check leaves a move no time once its logins are stopped": {
+    file: "src/providers/postgres/move/source.ts",
+    edit: [
+      "(step) => stopWriters(step, transfer, digest)",
+      "async (step) => stopWriters(step, transfer, await currentDigest(step, transfer))",
+    ],
+    test: [MOVE_STEPS, "run out of time"],
+  },
   "a move releases the old database before the new one is open": {
     file: "src/providers/postgres/move/target.ts",
     edit: ["await change(newId, options, (step) => open(step, old));", ""],

@@ -2,6 +2,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { isLeftBehind } from "../../../src/providers/provider.ts";
+import { systemClock } from "../../../src/util/clock.ts";
 import { READER } from "../../support/logins.ts";
 import { CALL, failure, waitFor } from "../../support/provider_calls.ts";
 import { advisedSql } from "../move/rig.ts";
@@ -10,6 +11,7 @@ import { newMove } from "../postgres/moves.ts";
 import { restoring } from "../postgres/restores.ts";
 import { leftovers, newServer, OPERATOR, providerOn, sql, STORE, withStore } from "../postgres/support.ts";
 import { newTenant, outcome } from "../postgres/tenants.ts";
+import { runJob } from "../support/local_jobs.ts";
 
 /** The servers stop when the test process exits. */
 let servers: ReturnType<typeof startServers> | undefined;
@@ -221,6 +223,25 @@ test("stops nobody if what its target was made from has changed", async (f) => {
     );
     assertEquals(await f.isWritable(), true);
   }
+});
+
+test("does not run out of time with its logins stopped because the check before that was slow", async (f) => {
+  let lagMs = 0;
+  await using slow = providerOn([f.from.urlOf(OPERATOR), f.to.urlOf(OPERATOR)], {
+    timeoutMs: 30_000,
+    clock: { ...systemClock, monotonic: () => systemClock.monotonic() + lagMs },
+    onStatement(text) {
+      if (text.includes("pg_stat_get_tuples_inserted")) lagMs += 10_000;
+    },
+  });
+  const move = await newMove(slow, f.live);
+  const program = await move.open();
+  const lagBeforeMs = lagMs;
+  await move.stop();
+  assertEquals(lagMs - lagBeforeMs, 20_000, "the writes are counted before and after the logins stop");
+  await runJob(program);
+  await move.finish();
+  assertEquals(await sql(f.to, "TABLE t", f.live.login), [{ n: 1 }]);
 });
 
 const UNNOTICED = "statistics of writes";

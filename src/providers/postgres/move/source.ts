@@ -84,7 +84,11 @@ export function moveSource({ change }: Steps, transfer: TransferRef): Source<Blu
         async (step) => sized(await describe(step, await readUnchanged(step, owner), "check")),
       ),
     open: (login, options) => change(id, options, async (step) => sized(await open(step, transfer, login))),
-    stopWriters: (options) => change(id, options, (step) => stopWriters(step, transfer)),
+    // Each step has its own time limit. In one step, a slow description could use it up just as the logins stop.
+    async stopWriters(options) {
+      const digest = await change(id, options, (step) => currentDigest(step, transfer));
+      await change(id, options, (step) => stopWriters(step, transfer, digest));
+    },
     close: (options) => change(id, options, (step) => closeSource(step, owner)),
   };
 }
@@ -186,15 +190,22 @@ async function requireNoExcess(session: Session, found: CatalogEntry): Promise<v
   });
 }
 
-/** Stops the users' logins, and then lets the program start. */
-async function stopWriters(step: Step, transfer: TransferRef): Promise<void> {
+/** Returns the digest of the database as it is now, or `null` if its logins are already stopped. */
+async function currentDigest(step: Step, transfer: TransferRef): Promise<string | null> {
+  const found = await readUnchanged(step, transfer.owner);
+  const { stage } = requireStage(requireOpen(found, transfer), transfer, "accepted", "stopped");
+  return stage === "stopped" ? null : digestOf(await describe(step, found));
+}
+
+/** Stops the users' logins, and then lets the program start. `digest` is from {@linkcode currentDigest}. */
+async function stopWriters(step: Step, transfer: TransferRef, digest: string | null): Promise<void> {
   const { session } = step;
   const found = await readUnchanged(step, transfer.owner);
   const ledger = requireOpen(found, transfer);
   const move = requireStage(ledger, transfer, "accepted", "stopped");
   if (move.writes !== undefined) return;
   // The applications kept running while the pod started, and the target lacks what they changed outside the dump.
-  const isCurrent = move.stage === "stopped" || move.digest === digestOf(await describe(step, found));
+  const isCurrent = move.stage === "stopped" || move.digest === digest;
   if (!isCurrent) {
     const text = "The database's settings, users, grants or extensions changed while the Job was starting";
     throw new ProviderError("busy", text, { code: "SourceChanged" });
