@@ -1013,6 +1013,21 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["Date.parse(firstBackupAt) < Date.parse(database.createdAt)", "false"],
     test: [STORIES, "bucket late"],
   },
+  "the purge of a successor ends the timeline that applications failed back to": {
+    file: "src/backups/series.ts",
+    edit: [" && !hasGoneOnBeside(series, each)", ""],
+    test: [STORIES, "they fail back"],
+  },
+  "a returned cluster's backup erases the record of a restore": {
+    file: "src/backups/series.ts",
+    edit: ["lastBackupTime(...rivals)", "lastBackupTime(...trusted)"],
+    test: [STORIES, "between a restore"],
+  },
+  "a returned cluster's backup passes for the data that was restored": {
+    file: "src/resource/queries/recovery_point.ts",
+    edit: ["time <= until", "true"],
+    test: ["tests/scenarios/recovery/timelines_test.ts", "those that were restored"],
+  },
   "a copy from a backup ends the report of missing data": {
     file: "src/actor/operations/skips.ts",
     edit: [

@@ -1,5 +1,5 @@
 /**
- * Stories with several clusters, which the oracles alone judge. `tests/long/bugs.ts` has bugs for the first three.
+ * Stories with several clusters, which the oracles alone judge. `tests/long/bugs.ts` has a bug for each.
  *
  * @module
  */

@@ -258,6 +258,18 @@ test("a restore into a database that started empty branches the history too", as
   await run(third, `${RECOVER} --ignore-cluster=second`, 0, [1, 3]);
 });
 
+test("a returned cluster's later rows do not replace those that were restored", async (first, regions) => {
+  first.halt();
+  const second = await start(regions, "second", { bucket: undefined, previousClusters: ["first"] });
+  second.takesBackups = false;
+  second.configure({ bucket: "main" });
+  await run(second, restoresIn(await run(second, RECOVER, 1, []))[0]!, 0, [1]);
+  await first.resume();
+  await first.backUp(3);
+  second.loseServer();
+  await run(second, RECOVER, 0, [1]);
+});
+
 test(
   "two lost databases of one name that were in use at the same time are a fork",
   async (first, regions) => {
