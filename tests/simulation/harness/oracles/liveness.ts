@@ -369,6 +369,7 @@ function observedProblem(
   if (record.state === "Failed") return expectReason(object, "DatabaseFailed");
   if (record.state === "Locked") return expectReason(object, "Conflict");
   if (record.state !== "Available") return `its database is ${record.state}`;
+  if (world.transfers?.isIncomplete(record.id)) return expectReason(object, "CopyFailed");
   if (status.providerId !== spec.providerId) return expectReason(object, "Conflict", "DriftReported");
   const drifted = isBehind(spec, record) || hasProtectionDrift(world, object, record) ||
     record.engine.toLowerCase() !== spec.engine.toLowerCase() ||
