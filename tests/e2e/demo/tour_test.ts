@@ -12,7 +12,8 @@ Deno.test("the tour passes its checks, serves its statechart and prints what the
     env: shellEnv(),
   });
   try {
-    await eventually("the first scene ends", () => tour.output().includes("✓"), 120_000, 100);
+    // The introduction also mentions the check mark, before it prints the URL.
+    await eventually("the first check passes", () => /^ +✓/m.test(tour.output()), 120_000, 100);
     const page = /http:\S+\/unlucky-db/.exec(tour.output())![0];
     for (const url of [page, page.replace("/databases/", "/api/databases/")]) {
       const response = await fetch(url);
