@@ -12,7 +12,7 @@ Deno.test("the tour passes its checks, serves its statechart and prints what the
     env: shellEnv(),
   });
   try {
-    // The introduction also mentions the check mark, before it prints the URL.
+    // Match ✓ only at the start of a line. The tour's introduction also contains one, before the URL is printed.
     await eventually("the first check passes", () => /^ +✓/m.test(tour.output()), 120_000, 100);
     const page = /http:\S+\/unlucky-db/.exec(tour.output())![0];
     for (const url of [page, page.replace("/databases/", "/api/databases/")]) {

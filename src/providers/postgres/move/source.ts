@@ -84,7 +84,8 @@ export function moveSource({ change }: Steps, transfer: TransferRef): Source<Blu
         async (step) => sized(await describe(step, await readUnchanged(step, owner), "check")),
       ),
     open: (login, options) => change(id, options, async (step) => sized(await open(step, transfer, login))),
-    // Each step has its own time limit. In one step, a slow description could use it up just as the logins stop.
+    // Each `change` has its own timeout. If the two shared one, a slow inspection of the database could make the
+    // move time out after it has disabled the applications' logins.
     async stopWriters(options) {
       const digest = await change(id, options, (step) => currentDigest(step, transfer));
       await change(id, options, (step) => stopWriters(step, transfer, digest));
@@ -190,14 +191,20 @@ async function requireNoExcess(session: Session, found: CatalogEntry): Promise<v
   });
 }
 
-/** Returns the digest of the database as it is now, or `null` if its logins are already stopped. */
+/**
+ * Returns a checksum of the database's current settings, users, grants and extensions. Returns `null` if the move has
+ * already disabled the logins, because the checksum is compared only before that.
+ */
 async function currentDigest(step: Step, transfer: TransferRef): Promise<string | null> {
   const found = await readUnchanged(step, transfer.owner);
   const { stage } = requireStage(requireOpen(found, transfer), transfer, "accepted", "stopped");
   return stage === "stopped" ? null : digestOf(await describe(step, found));
 }
 
-/** Stops the users' logins, and then lets the program start. `digest` is from {@linkcode currentDigest}. */
+/**
+ * Disables the users' logins, and then signals the Job to start its dump. Throws `busy` if `digest`, the result of
+ * {@linkcode currentDigest}, shows that the database has changed since the target was created.
+ */
 async function stopWriters(step: Step, transfer: TransferRef, digest: string | null): Promise<void> {
   const { session } = step;
   const found = await readUnchanged(step, transfer.owner);
