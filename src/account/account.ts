@@ -25,7 +25,8 @@ import { type ClientAccount, ProviderClient } from "./calls/client.ts";
 import { GrantKeeper } from "./upkeep/grant_keeper.ts";
 import { AccountIdentity } from "./identity.ts";
 import { Inventory } from "./databases/inventory.ts";
-import { leftBehindOf, resourceAsHolder } from "./databases/left_behind.ts";
+import { leftBehindOf, type PointHolder, resourceAsHolder } from "./databases/left_behind.ts";
+import { type ReadCall, readLeftBehind } from "./databases/read_left_behind.ts";
 import { OldDatabaseGuard } from "./upkeep/old_database_guard.ts";
 import { OrphanDetector } from "./upkeep/orphan_detector.ts";
 import { type ListResult, type PollConsumer, Poller } from "./polling/poller.ts";
@@ -195,6 +196,11 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
     return holder === undefined
       ? []
       : leftBehindOf(this.inventory, holder).filter((old) => this.#scope.includes(old));
+  }
+
+  /** Returns the class's old databases that must be dropped with `database`. Throws if one cannot be read. */
+  async readLeftBehind(database: Database, holder: PointHolder, how: ReadCall): Promise<Database[]> {
+    return (await readLeftBehind(this, database, holder, how)).filter((old) => this.#scope.includes(old));
   }
 
   /** Poll interval in milliseconds. */

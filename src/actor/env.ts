@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { ProviderAccount } from "../account/account.ts";
 import type { BackupKeeper } from "../account/backups/keeper.ts";
 import type { CallContext } from "../account/calls/call_context.ts";
 import { NotSentError, type ProviderClient } from "../account/calls/client.ts";
@@ -59,6 +60,8 @@ export interface AccountEnv {
    * poll.
    */
   readonly noteDeleted: (id: string) => void;
+  /** Returns the old databases that must be dropped with a database that has moved. Throws if one cannot be read. */
+  readonly readLeftBehind: ProviderAccount["readLeftBehind"];
   /**
    * Returns the resources that manage the database `id` in this provider account.
    * If the ID `mayBePartial`, those that record `<id>/…` count too.

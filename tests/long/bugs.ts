@@ -883,6 +883,26 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["await mutation.purgeLeftBehind(old, isAllowed)", "void old"],
     test: [POINTS, "0s also erases"],
   },
+  "a purge leaves an old database on a server that was never polled": {
+    file: "src/account/databases/read_left_behind.ts",
+    edit: ["return !servers?.some(", "return false && !servers?.some("],
+    test: [POINTS, "awaits an unpolled old server"],
+  },
+  "a purge waits for an old server that holds nothing of the database": {
+    file: "src/account/databases/read_left_behind.ts",
+    edit: [" || !needsRead(account, from)", ""],
+    test: [POINTS, "ignores an empty old server"],
+  },
+  "a deletion waits for an old server that was removed from the class": {
+    file: "src/account/databases/read_left_behind.ts",
+    edit: ["isGone({ servers }, id)", "false"],
+    test: [POINTS, "removed from the class"],
+  },
+  "a purge leaves an old database whose drop was interrupted": {
+    file: "src/account/databases/read_left_behind.ts",
+    edit: ['inventory.kept.get(id)?.state === "Deleting"', "false"],
+    test: ["tests/e2e/move/move_test.ts", "within its version"],
+  },
   "a deletion cuts the window of replaced data on an earlier server short": {
     file: "src/resource/model/replaced.ts",
     edit: ["[database, ...leftBehind]", "[database]"],

@@ -30,6 +30,7 @@ import {
   hasReturned,
   lastLeftBehind,
   leftBehindOf,
+  type PointHolder,
   successorOf,
 } from "../databases/left_behind.ts";
 import { PollTrigger } from "../polling/poll_trigger.ts";
@@ -64,6 +65,8 @@ export interface PurgerOptions {
     readonly periodMs: number;
     /** Returns the locked and retained databases in the scope. */
     kept(): readonly Database[];
+    /** Returns the old databases in the scope that must be dropped with `database`. */
+    readLeftBehind(database: Database, holder: PointHolder, how: MutationCall): Promise<Database[]>;
   };
 }
 
@@ -235,10 +238,10 @@ export class Purger {
 
   /** Drops what a deleted database's moves have left behind. That goes first, because nothing leads to it afterward. */
   async #dropLeftBehind(database: Database, how: MutationCall): Promise<void> {
-    const { client, account, scope } = this.#o;
+    const { client, account } = this.#o;
     if (isLeftBehind(database)) return;
-    for (const old of leftBehindOf(account.inventory, databaseAsHolder(database))) {
-      if (scope.includes(old)) await client.purgeLeftBehind(old, how);
+    for (const old of await account.readLeftBehind(database, databaseAsHolder(database), how)) {
+      await client.purgeLeftBehind(old, how);
     }
   }
 

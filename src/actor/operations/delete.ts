@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { databaseAsHolder, resourceAsHolder } from "../../account/databases/left_behind.ts";
 import { parseDuration } from "../../api/duration.ts";
 import { erasesReplaced } from "../../api/replaced_window.ts";
 import { type Database, ProviderError } from "../../providers/provider.ts";
@@ -49,6 +50,10 @@ export function recordIntent(run: OperationRun): Promise<void> {
 export function deleteDatabase(run: OperationRun): Promise<void> {
   const { env, stores } = run;
   return unlessCrdIsDeleted(run, mayDelete, async (mutation, database) => {
+    // Read before changing anything. If an old database has replaced data that must be kept, `mayDelete` becomes
+    // false, and the statechart locks the database instead.
+    const holder = resourceAsHolder(run.ctx.object) ?? databaseAsHolder(database);
+    const leftBehind = await env.readLeftBehind(database, holder, { priority: "urgent", context: run.call });
     const ctx = stores.context();
     const { object } = ctx;
     // If this fails, the statechart locks the database instead, and the purger waits for the bucket.
@@ -66,7 +71,7 @@ export function deleteDatabase(run: OperationRun): Promise<void> {
     const isAllowed = (now: Context) =>
       env.crd.isEstablished && snapshotOf(now.object, database) === snapshot;
     // These go first, because nothing leads to them once the database is gone.
-    for (const old of ctx.view.leftBehind ?? []) await mutation.purgeLeftBehind(old, isAllowed);
+    for (const old of leftBehind) await mutation.purgeLeftBehind(old, isAllowed);
     const request = { finalSnapshot: snapshot, erasesReplaced: erasesReplaced(object) };
     await mutation.delete(database.id, request, isAllowed);
     reportDelete(run, database.id, snapshot);

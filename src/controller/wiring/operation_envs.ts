@@ -77,6 +77,7 @@ export class OperationEnvs {
       noteAbsent: (uid) => account.breaker.recordMissing(uid),
       notePresent: (uid) => account.breaker.recordPresent(uid),
       noteDeleted: (id) => account.inventory.update(id, undefined, deps.clock.monotonic()),
+      readLeftBehind: (database, holder, how) => account.readLeftBehind(database, holder, how),
       recordedBy: (id, mayBePartial) =>
         [...supervisor.runners].map((runner) => runner.object).filter((object) =>
           recordsId(object, id, mayBePartial) && managesIn(object, account.identity.info?.account)

@@ -6,6 +6,7 @@ import { leftovers, sql } from "../postgres/support.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
 import { classManifest, request, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
+import type { PostgresServer } from "../support/postgres.ts";
 import { inOrder } from "../support/steps.ts";
 import { advisedSql, App, MOVE, READER, type Rig, startRig, undoingSql } from "./rig.ts";
 
@@ -199,6 +200,23 @@ Deno.test("the old database reopens", async (t) => {
   });
 });
 
+/** Pauses a server's checkpointer until the result is disposed. `DROP DATABASE` waits for a checkpoint. */
+async function pauseCheckpoints(server: PostgresServer): Promise<Disposable> {
+  const [row] = await sql(server, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
+  const checkpointer = Number(row!.pid);
+  Deno.kill(checkpointer, "SIGSTOP");
+  return { [Symbol.dispose]: () => Deno.kill(checkpointer, "SIGCONT") };
+}
+
+/** Kills the operator and its session during the `DROP DATABASE` that `cause` leads to on the old server. */
+async function interruptDrop(rig: Rig, cause: () => Promise<unknown>): Promise<void> {
+  const dropping = "FROM pg_stat_activity WHERE state = 'active' AND query ^@ 'DROP DATABASE'";
+  using _ = await pauseCheckpoints(rig.from);
+  await cause();
+  await until("the drop", async () => (await sql(rig.from, `SELECT ${dropping}`)).length > 0);
+  await rig.restart(() => sql(rig.from, `SELECT pg_terminate_backend(pid, 60000) ${dropping}`));
+}
+
 Deno.test("a database moves within its version, and back", async (t) => {
   await using stack = new AsyncDisposableStack();
   const rig = await startRig(stack, 18);
@@ -231,6 +249,16 @@ Deno.test("a database moves within its version, and back", async (t) => {
     assertEquals([await leftovers(rig.from), await leftovers(rig.to)], [[], []]);
     await app.ns.provision("db", app.spec);
     await assertRejects(() => app.query("TABLE orders"));
+    await app.ns.deleteAll();
+  });
+  await step("a purge finishes the drop of an old database that a crash has interrupted", async () => {
+    await rig.configure(rig.to);
+    const moved = await App.create(rig, { recoveryWindow: "1s" });
+    await rig.configure();
+    await moved.move(line);
+    await interruptDrop(rig, () => moved.ns.delete("db"));
+    await until("the purge", async () => (await leftovers(rig.to)).length === 0);
+    assertEquals(await leftovers(rig.from), []);
   });
 });
 
@@ -259,15 +287,11 @@ Deno.test("a move outlasts a checkpoint of the new server that makes its check t
   await rig.configure(rig.to);
   const app = await App.create(rig);
   await rig.configure();
-  const [row] = await sql(rig.to, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
-  const checkpointer = Number(row!.pid);
-  Deno.kill(checkpointer, "SIGSTOP");
+  using paused = new DisposableStack();
+  paused.use(await pauseCheckpoints(rig.to));
   const moving = app.shell("kubectl edb move db --yes");
-  try {
-    await app.ns.waitFor("db", (each) => /time(d |)out/.test(messageOf(each, "Synced")));
-  } finally {
-    Deno.kill(checkpointer, "SIGCONT");
-  }
+  await app.ns.waitFor("db", (each) => /time(d |)out/.test(messageOf(each, "Synced")));
+  paused.dispose();
   await succeeds(moving);
   await app.assertOn(rig.to);
 });

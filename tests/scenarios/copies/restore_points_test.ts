@@ -9,6 +9,7 @@ import { copy } from "../../../src/plugin/commands/copy.ts";
 import { move } from "../../../src/plugin/commands/move.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { status } from "../../../src/plugin/commands/status.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { SILVER } from "../../support/accounts.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
@@ -254,7 +255,42 @@ for (const recoveryWindow of ["0s", "10m"]) {
     await rig.world.run(HOUR);
     assertEquals(rig.world.cloud.databases().map(({ name }) => name), ["source"]);
   });
+
+  pointsTest(`a deletion with a window of ${recoveryWindow} awaits an unpolled old server`, async (rig) => {
+    const { world } = rig;
+    const server = rig.transfers.servers.of(await rig.move())!;
+    rig.edit({ recoveryWindow });
+    await rig.process.stop();
+    server.stop();
+    world.cluster.delete("default", "orders");
+    rig.start();
+    await world.run(HOUR / 2);
+    server.start();
+    await world.run(HOUR / 2);
+    assertEquals(world.cloud.databases().map(({ name }) => name), ["source"]);
+  });
+
+  pointsTest(`a deletion with a window of ${recoveryWindow} ignores an empty old server`, async (rig) => {
+    const old = await rig.move();
+    await rig.expire();
+    rig.transfers.servers.of(old)!.stop();
+    rig.edit({ recoveryWindow });
+    await rig.world.delete("orders");
+    await rig.world.run(HOUR);
+    assertEquals(rig.world.cloud.databases().map(({ name }) => name), ["source"]);
+  });
 }
+
+pointsTest("a deletion leaves the old database on a server that was removed from the class", async (rig) => {
+  const old = await rig.move();
+  rig.transfers.servers.of(old)!.lose();
+  rig.edit({ recoveryWindow: "0s" });
+  await rig.world.run(2 * POLL_INTERVAL);
+  await rig.world.delete("orders");
+  assertEquals(rig.world.cloud.databases().filter(({ name }) => name === "orders").map(({ id }) => id), [
+    old,
+  ]);
+});
 
 pointsTest("a deletion without a window keeps replaced data that a move has left behind", async (rig) => {
   await rig.command(restore, "--from=source");
@@ -262,6 +298,21 @@ pointsTest("a deletion without a window keeps replaced data that a move has left
   rig.edit({ recoveryWindow: "0s" });
   await rig.world.delete("orders");
   await rig.world.run(HOUR);
+  assertEquals(rig.transfers.storage.read(old).replaced.length, 1);
+});
+
+pointsTest("a deletion without a window keeps replaced data that no poll has shown yet", async (rig) => {
+  const { world } = rig;
+  await rig.command(restore, "--from=source");
+  const old = await rig.move();
+  const ids = [old, rig.id()];
+  rig.edit({ recoveryWindow: "0s" });
+  await rig.process.stop();
+  world.cloud.faults.add({ verbs: ["list"], times: 5, fault: { response: API_ERRORS.unavailable } });
+  rig.start();
+  await world.delete("orders");
+  await world.run(HOUR);
+  assertEquals(ids.map((id) => world.cloud.get(id)?.state), ["Locked", "Locked"]);
   assertEquals(rig.transfers.storage.read(old).replaced.length, 1);
 });
 
