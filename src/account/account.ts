@@ -198,7 +198,10 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
       : leftBehindOf(this.inventory, holder).filter((old) => this.#scope.includes(old));
   }
 
-  /** Returns the class's old databases that must be dropped with `database`. Throws if one cannot be read. */
+  /**
+   * Returns the databases that moves of `database` have left on its previous servers, if this class manages them.
+   * Throws if a read fails.
+   */
   async readLeftBehind(database: Database, holder: PointHolder, how: ReadCall): Promise<Database[]> {
     return (await readLeftBehind(this, database, holder, how)).filter((old) => this.#scope.includes(old));
   }

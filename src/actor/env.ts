@@ -60,7 +60,7 @@ export interface AccountEnv {
    * poll.
    */
   readonly noteDeleted: (id: string) => void;
-  /** Returns the old databases that must be dropped with a database that has moved. Throws if one cannot be read. */
+  /** Returns the databases that a database's moves have left on its previous servers. Throws if a read fails. */
   readonly readLeftBehind: ProviderAccount["readLeftBehind"];
   /**
    * Returns the resources that manage the database `id` in this provider account.

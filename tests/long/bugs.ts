@@ -885,7 +885,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a purge leaves an old database on a server that was never polled": {
     file: "src/account/databases/read_left_behind.ts",
-    edit: ["return !servers?.some(", "return false && !servers?.some("],
+    edit: ["serverView({ servers }, id)?.databases === undefined", "false"],
     test: [POINTS, "awaits an unpolled old server"],
   },
   "a purge waits for an old server that holds nothing of the database": {

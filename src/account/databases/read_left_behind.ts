@@ -5,13 +5,14 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { type Database, isLeftBehind, ProviderError, serverOf } from "../../providers/provider.ts";
+import { type Database, isLeftBehind, ProviderError } from "../../providers/provider.ts";
+import { serverView } from "../../resource/queries/servers.ts";
 import { isGone, type View } from "../../resource/view.ts";
 import type { MutationCall, ProviderClient } from "../calls/client.ts";
 import type { Inventory } from "./inventory.ts";
 import { leftBehindOf, type PointHolder } from "./left_behind.ts";
 
-/** The parts of a provider account that the search needs. */
+/** The dependencies of {@linkcode readLeftBehind}. */
 interface Account extends Pick<View, "servers"> {
   readonly client: ProviderClient;
   readonly inventory: Inventory;
@@ -44,11 +45,11 @@ export async function readLeftBehind(
   return [...found.values()];
 }
 
-/** Returns whether the old database with this ID may exist although {@linkcode leftBehindOf} omits it. */
+/** Returns whether the server must be asked about this database, because the cached inventory may omit it. */
 function needsRead({ inventory, servers }: Account, id: string): boolean {
   if (isGone({ servers }, id)) return false;
-  // After an interrupted drop, the database is no longer a restore point, but is still on its server.
+  // `leftBehindOf` skips a database that is being dropped. If a crash interrupted the drop, it must be repeated.
   if (inventory.kept.get(id)?.state === "Deleting") return true;
-  // The inventory lacks a server's databases until a poll has reached it. That poll also sets `databases`.
-  return !servers?.some(({ identity, databases }) => identity === serverOf(id) && databases !== undefined);
+  // A server without a database count has not been polled yet, so the cache cannot show what is on it.
+  return serverView({ servers }, id)?.databases === undefined;
 }

@@ -65,7 +65,7 @@ export interface PurgerOptions {
     readonly periodMs: number;
     /** Returns the locked and retained databases in the scope. */
     kept(): readonly Database[];
-    /** Returns the old databases in the scope that must be dropped with `database`. */
+    /** Returns the databases that moves of `database` have left on its previous servers. */
     readLeftBehind(database: Database, holder: PointHolder, how: MutationCall): Promise<Database[]>;
   };
 }

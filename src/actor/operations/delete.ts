@@ -50,8 +50,8 @@ export function recordIntent(run: OperationRun): Promise<void> {
 export function deleteDatabase(run: OperationRun): Promise<void> {
   const { env, stores } = run;
   return unlessCrdIsDeleted(run, mayDelete, async (mutation, database) => {
-    // Read before changing anything. If an old database has replaced data that must be kept, `mayDelete` becomes
-    // false, and the statechart locks the database instead.
+    // Check the database's previous servers first. One may still hold the data that lets a user undo a restore.
+    // In that case, `mayDelete` becomes false, and the statechart locks the database instead of dropping it.
     const holder = resourceAsHolder(run.ctx.object) ?? databaseAsHolder(database);
     const leftBehind = await env.readLeftBehind(database, holder, { priority: "urgent", context: run.call });
     const ctx = stores.context();

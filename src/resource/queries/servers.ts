@@ -113,7 +113,7 @@ export function readOnlyServer({ object, view }: Context): ConditionValue | unde
 }
 
 /** Returns the listed server that holds, or would hold, the database with this ID. */
-export function serverView({ servers }: View, id: string): ServerView | undefined {
+export function serverView({ servers }: Pick<View, "servers">, id: string): ServerView | undefined {
   return servers?.find(({ identity, spare }) => identity === serverOf(id) && !spare);
 }
 

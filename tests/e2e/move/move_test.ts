@@ -208,7 +208,10 @@ async function pauseCheckpoints(server: PostgresServer): Promise<Disposable> {
   return { [Symbol.dispose]: () => Deno.kill(checkpointer, "SIGCONT") };
 }
 
-/** Kills the operator and its session during the `DROP DATABASE` that `cause` leads to on the old server. */
+/**
+ * Runs `cause`, and waits for a `DROP DATABASE` on the old server. Then kills the operator, terminates that
+ * statement and starts a new operator.
+ */
 async function interruptDrop(rig: Rig, cause: () => Promise<unknown>): Promise<void> {
   const dropping = "FROM pg_stat_activity WHERE state = 'active' AND query ^@ 'DROP DATABASE'";
   using _ = await pauseCheckpoints(rig.from);
