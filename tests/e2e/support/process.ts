@@ -167,9 +167,14 @@ function kill(pid: number, signal: Deno.Signal): void {
  * exits, even by SIGKILL. The watchdog exits early if `dir` is removed.
  */
 export async function cleanUpOnExit(dir: string): Promise<void> {
-  const script = `( while kill -0 "$1" 2> /dev/null && [ -d "$2" ]; do sleep 1; done
-    for f in "$2"/*.pid; do [ -f "$f" ] && kill -9 "$(cat "$f")"; done; rm -rf "$2" ) > /dev/null 2>&1 < /dev/null &`;
-  await runOrThrow("sh", ["-c", script, "sh", `${Deno.pid}`, dir]);
+  // Reading from an empty pipe waits like `sleep`, but starts no process.
+  const script = `mkfifo "$2.pipe" && exec <> "$2.pipe" && rm "$2.pipe" || exit
+    (
+      while kill -0 "$1" && [ -d "$2" ]; do read -t 1; done
+      for f in "$2"/*.pid; do [ -f "$f" ] && kill -9 "$(cat "$f")"; done
+      rm -rf "$2"
+    ) <&0 > /dev/null 2>&1 &`;
+  await runOrThrow("bash", ["-c", script, "bash", `${Deno.pid}`, dir]);
 }
 
 /** Returns unused loopback ports below the ephemeral range. */
