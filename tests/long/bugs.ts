@@ -43,12 +43,18 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "create does not wait for the consistency window": {
     file: "src/resource/view.ts",
     edit: ["(view.provider?.readLagMs ?? 0) + (view.provider?.effectBoundMs ?? 0)", "0"],
-    test: ["tests/scenarios/lifecycle/create_interrupted_test.ts", "repeated lost create responses"],
+    test: [
+      "tests/scenarios/lifecycle/create_interrupted_test.ts",
+      "repeated lost create responses result in one database (without client tokens",
+    ],
   },
   "a mutation with an unknown outcome counts as refused": {
     file: "src/actor/guarded_mutation.ts",
     edit: ['errorClass === "unknown"', "false"],
-    test: ["tests/scenarios/lifecycle/create_interrupted_test.ts", "repeated lost create responses"],
+    test: [
+      "tests/scenarios/lifecycle/create_interrupted_test.ts",
+      "repeated lost create responses result in one database (without client tokens",
+    ],
   },
   "a retried create uses a new client token": {
     file: "src/resource/model/resource.ts",
@@ -215,7 +221,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ['guard: "isAbsenceConfirmed", ', ""],
     test: [
       "tests/scenarios/lifecycle/delete_interrupted_test.ts",
-      "keeps the finalizer for the consistency window",
+      "keeps the finalizer for the consistency window (without client tokens",
     ],
   },
   "any read error counts as a missing database": {

@@ -4,7 +4,6 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { sample } from "../support/sample.ts";
 import { EMPTY_PLAN, type TimedAction } from "./harness/plans/plan.ts";
 import { runPlan } from "./harness/run.ts";
 
@@ -45,7 +44,7 @@ const PLANS: Record<string, readonly [string, ...TimedAction[]]> = {
   ],
 };
 
-for (const [what, [step, ...actions]] of sample(Object.entries(PLANS))) {
+for (const [what, [step, ...actions]] of Object.entries(PLANS)) {
   Deno.test(`a plan that ${what} violates no oracle`, async () => {
     const { violation, coverage } = await runPlan({
       ...EMPTY_PLAN,

@@ -4,7 +4,6 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { sample } from "../support/sample.ts";
 import { type Disaster, DISASTER_SPEC } from "./harness/plans/disasters.ts";
 import { EMPTY_PLAN } from "./harness/plans/plan.ts";
 import { runPlan } from "./harness/run.ts";
@@ -29,7 +28,7 @@ const PLANS: Record<string, Disaster[]> = {
   }],
 };
 
-for (const [what, disasters] of sample(Object.entries(PLANS))) {
+for (const [what, disasters] of Object.entries(PLANS)) {
   Deno.test(`recover gets the newest rows if ${what}`, async () => {
     const { violation } = await runPlan({
       ...EMPTY_PLAN,

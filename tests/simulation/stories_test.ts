@@ -4,7 +4,6 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { sample } from "../support/sample.ts";
 import { EMPTY_PLAN } from "./harness/plans/plan.ts";
 import type { Step } from "./harness/plans/stories.ts";
 import { runPlan } from "./harness/run.ts";
@@ -27,7 +26,7 @@ const STORIES: Record<string, Step[]> = {
   ],
 };
 
-for (const [what, story] of sample(Object.entries(STORIES))) {
+for (const [what, story] of Object.entries(STORIES)) {
   Deno.test(`recover gets the applications' rows if ${what}`, async () => {
     assertEquals((await runPlan({ ...EMPTY_PLAN, story })).violation, undefined);
   });

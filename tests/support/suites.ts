@@ -10,6 +10,8 @@
 import { globSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { saveTransitions } from "./chart_coverage.ts";
+import { isInSample, STRIDE } from "./sample.ts";
+import { catchesPlantedBug, importTests } from "./selection.ts";
 
 const TESTS = new URL("../", import.meta.url);
 
@@ -26,6 +28,15 @@ export const SUITES = {
   scenarios_2: ["scenarios/", "simulation/"],
   other: [""],
 } as const;
+
+/** The folders that take most of the time. `deno task test` runs a sample of their tests. */
+const SLOW_FOLDERS = [
+  "scenarios/backups/",
+  "scenarios/copies/",
+  "scenarios/load/",
+  "scenarios/recovery/",
+  "simulation/",
+];
 
 type Suite = keyof typeof SUITES;
 
@@ -45,7 +56,13 @@ export async function loadSuite(suite: Suite): Promise<void> {
   const files = testFiles().filter((file) => suiteOf(file) === suite);
   if (files.length === 0) throw new Error(`The suite ${suite} has no test files in ${TESTS}`);
   saveTransitions(suite);
-  for (const file of files) await import(new URL(file, TESTS).href);
+  for (const file of files) {
+    if (STRIDE > 1 && SLOW_FOLDERS.some((folder) => file.startsWith(folder))) {
+      await importTests(file, (name) => isInSample(name) || catchesPlantedBug(file, name));
+    } else {
+      await import(new URL(file, TESTS).href);
+    }
+  }
 }
 
 /** Drops the permissions of this isolate, so that its tests run as they do under plain `deno test`. */

@@ -19,7 +19,6 @@ import { ProviderError } from "../../../src/providers/provider.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { applyFromBackup, databaseOf, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
-import { sample } from "../../support/sample.ts";
 import { provisionSkipping } from "../../support/skips.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { accepted, FROM_SOURCE, setUp } from "./copy_rig.ts";
@@ -34,7 +33,7 @@ async function copyTo(world: World, name: string, ...flags: string[]) {
   return world.get(name)!;
 }
 
-for (const withStatus of sample([false, true])) {
+for (const withStatus of [false, true]) {
   test(`each copy under one name has new data, and returns from a backup (with status: ${withStatus})`, async ({ world, jobs }) => {
     const saved = [];
     for (let n = 0; n < 2; n++) {

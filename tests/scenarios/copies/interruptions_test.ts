@@ -87,7 +87,7 @@ const PHASES: Readonly<Record<ServerKind, readonly Phase[]>> = {
 for (const kind of SERVER_KINDS) {
   for (const phase of PHASES[kind]) {
     const hasCommitted = phase === "Finishing" || phase === "CleaningUp";
-    for (const [name, { begin, cutsOff }] of sample(Object.entries(CAUSES), kind, phase)) {
+    for (const [name, { begin, cutsOff }] of Object.entries(CAUSES)) {
       const outcome = hasCommitted ? "does not stop" : "ends";
       transferTest(
         kind,

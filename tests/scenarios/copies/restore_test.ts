@@ -15,7 +15,7 @@ import { GOLD } from "../../support/accounts.ts";
 import { applyFromBackup, databaseOf, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { replacedIn } from "../../support/points.ts";
-import { sample, STRIDE } from "../../support/sample.ts";
+import { STRIDE } from "../../support/sample.ts";
 import { requestTransfer, restoreOf } from "../../support/transfers/requests.ts";
 import { backUp } from "../../support/transfers/server_backup.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -219,7 +219,7 @@ const INTERRUPTIONS: Record<string, (rig: RestoreRig) => unknown> = {
   },
 };
 for (const [what, interrupt] of Object.entries(INTERRUPTIONS)) {
-  for (const phase of sample(["Filling", "Committing"], what)) {
+  for (const phase of ["Filling", "Committing"]) {
     restoreTest(`${what} ends a restore in the phase ${phase}`, async (rig) => {
       rig.transfers.errors.set("commit", new ProviderError("busy", "A session is open"));
       rig.request();

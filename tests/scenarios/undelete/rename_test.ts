@@ -6,7 +6,6 @@
 import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { sample } from "../../support/sample.ts";
 import { provisionSkipping, skipping } from "../../support/skips.ts";
 import { DEPARTURES, ONE_HOUR, restart, type UndeleteRig, undeleteTest } from "./undelete_rig.ts";
 
@@ -26,7 +25,7 @@ async function assertWaits({ world, cloud, id }: UndeleteRig): Promise<void> {
   assertEquals(loginWorks(cloud, id, password!), true);
 }
 
-for (const [how, depart] of sample(Object.entries(DEPARTURES))) {
+for (const [how, depart] of Object.entries(DEPARTURES)) {
   undeleteTest(
     `a renamed resource waits for a database that was ${how}, even in a former default class`,
     FIXED,
