@@ -7,8 +7,10 @@
  */
 import { literal } from "../../statements.ts";
 import { RIGHTS } from "../privileges.ts";
+import { OBJECTS } from "./catalogs.ts";
+import { needsHandover, objectsIn } from "./objects.ts";
 import { named, type Remedy } from "./remedy.ts";
-import { type Holder, OBJECTS, type Survey } from "./survey.ts";
+import type { Holder, Survey } from "./survey.ts";
 
 /** SQL that is true if `grantee` is the role of a resource's `ReadWrite` or `ReadOnly` users. */
 const IS_USERS_GROUP = "pg_get_userbyid(grantee) ~ '^db_r[ow]_.*_[a-z2-7]{20}$'";
@@ -21,10 +23,12 @@ export function handover(survey: Survey, owner: string): Remedy[] {
   const isNew = owner !== survey.owner;
   const others = survey.holders.filter(({ name }) => name !== owner);
   const givers = others.filter((role) =>
-    role.isApplication && (role.hasObjects || (isNew && !role.isSuperuser))
+    role.isApplication && (needsHandover(role) || (isNew && !role.isSuperuser))
   );
   const members = givers.filter(({ isSuperuser }) => !isSuperuser);
-  const guests = others.filter((role) => !role.isApplication && (isNew ? role.hasTables : role.hidesTables));
+  const guests = others.filter((role) =>
+    !role.isApplication && (isNew ? role.tables.owned > 0 : role.hidesTables)
+  );
   return [
     ...(givers.length > 0 ? [changeOwners(givers, owner)] : []),
     ...(members.length > 0
@@ -36,7 +40,7 @@ export function handover(survey: Survey, owner: string): Remedy[] {
 
 function changeOwners(givers: readonly Holder[], owner: string): Remedy {
   const target = literal(owner);
-  const keptIds = givers.flatMap((role) => role.keptIds);
+  const keptIds = givers.flatMap((role) => role.kept).flatMap(({ ids }) => ids);
   const exceptions = keptIds.length > 0 ? ` AND id NOT IN (${keptIds.join(", ")})` : "";
   const handed = `SELECT * FROM objects WHERE owner IN ${among(givers)} AND NOT definer${exceptions}`;
   const logins = givers.filter(({ isAdministrator }) => !isAdministrator);
@@ -158,7 +162,7 @@ function grantLater(
 
 /** Names the objects that do not go to `owner`. */
 export function keptObjects({ holders, strangers }: Survey, owner: string): Remedy {
-  const kept = holders.filter(({ name }) => name !== owner).flatMap((role) => role.kept);
+  const kept = holders.filter(({ name }) => name !== owner).flatMap((role) => objectsIn(role.kept));
   return {
     sentences: [
       kept.length > 0 &&

@@ -1,0 +1,108 @@
+/**
+ * Reads the objects of an imported database, and decides which of them keep their owners.
+ *
+ * @module
+ */
+import type { Session } from "../../session.ts";
+import { ADMINISTRATORS, WITH_CATALOGS } from "./catalogs.ts";
+import { MAX_NAMES } from "./remedy.ts";
+
+/** The objects that have the same owner, type and properties. Groups keep the result small for thousands of tables. */
+export interface ObjectGroup {
+  /** Quoted for SQL. */
+  readonly owner: string;
+  readonly belongsToAdministrator: boolean;
+  /** The keyword for `ALTER`. `TABLE` includes views and sequences. */
+  readonly kind: "TABLE" | "TYPE" | "ROUTINE" | "SCHEMA";
+  /** As `pg_identify_object` reports it, such as `materialized view`. */
+  readonly type: string;
+  /** Whether they are `SECURITY DEFINER` routines. */
+  readonly isDefiner: boolean;
+  /** Whether they would stop working under another owner, or would give that owner more rights. */
+  readonly needsOwner: boolean;
+  /** The first few names. */
+  readonly names: readonly string[];
+  /** The OIDs. They are read only if `isDefiner` or `needsOwner` is true, because no other object can be kept. */
+  readonly ids: readonly string[];
+}
+
+/** Selects the tables on which the application has only grants, and which limit it on purpose. */
+const LIMITING_TABLES = `SELECT id
+  FROM tables JOIN pg_shdepend ON (classid, objid) = (class, id) JOIN db ON db.oid = dbid
+    JOIN application ON member = refobjid
+  WHERE deptype = 'a' AND NOT pg_has_role(member, owner, 'USAGE') AND CASE
+    WHEN owner IN ${ADMINISTRATORS} THEN secured OR NOT has_table_privilege(member, id, 'UPDATE')
+    ELSE secured AND NOT pg_has_role(owner, member, 'USAGE') END`;
+
+/** Selects what each view reads. That comes from its stored query, because `pg_depend` omits the system catalogs. */
+const VIEW_SOURCES = `SELECT ev_class AS reader, source[1]::oid
+  FROM pg_rewrite, regexp_matches(ev_action, ':relid ([1-9][0-9]*)', 'g') source
+  WHERE ev_class >= 16384 AND ev_type = '1'`;
+
+/** Selects the limiting tables, foreign tables, views of system catalogs and guests' views, and the views that read any of them. */
+const KEPT_RELATIONS = `WITH RECURSIVE sources AS (${VIEW_SOURCES}), found (id) AS (${LIMITING_TABLES}
+    UNION SELECT id FROM objects WHERE type = 'foreign table'
+    UNION SELECT reader FROM sources WHERE source < 16384
+    UNION SELECT id FROM objects WHERE type ~ 'view' AND owner NOT IN (TABLE application)
+    UNION SELECT reader FROM found JOIN sources ON source = id)
+  TABLE found`;
+
+/** Selects the schemas of tools such as a pooler. They hold an administrator's `SECURITY DEFINER` routine, and no table. */
+const TOOLS = `SELECT pronamespace FROM pg_proc WHERE prosecdef AND proowner IN ${ADMINISTRATORS}
+  EXCEPT SELECT relnamespace FROM pg_class JOIN tables ON id = oid`;
+
+/** Selects the routines of event triggers, in untrusted languages, and of tools. */
+const KEPT_ROUTINES = `SELECT p.oid FROM pg_proc p JOIN pg_language l ON l.oid = prolang
+  WHERE prorettype = 'event_trigger'::regtype OR (prokind <> 'a' AND NOT lanpltrusted) OR pronamespace IN (TABLE tools)`;
+
+/** SQL for {@linkcode ObjectGroup.needsOwner}. A sequence stays with its table. */
+const NEEDS_OWNER = `CASE
+  WHEN type = 'sequence' THEN EXISTS (SELECT FROM pg_depend
+    WHERE (classid, objid) = (class, id) AND refobjid IN (TABLE kept_relations))
+  WHEN kind = 'TABLE' THEN id IN (TABLE kept_relations)
+  WHEN kind = 'ROUTINE' THEN id IN (${KEPT_ROUTINES})
+  WHEN kind = 'SCHEMA' THEN id IN (TABLE tools)
+  ELSE false END`;
+
+/** Selects the {@linkcode ObjectGroup}s. $1 lists the application's roles. */
+const GROUPS = `${WITH_CATALOGS},
+  application (member) AS (SELECT unnest($1::regrole[])::oid),
+  kept_relations AS MATERIALIZED (${KEPT_RELATIONS}),
+  tools AS (${TOOLS}),
+  facts AS MATERIALIZED (SELECT *, ${NEEDS_OWNER} AS needs_owner FROM objects)
+SELECT owner::regrole::text, owner IN ${ADMINISTRATORS} AS "belongsToAdministrator", kind, type,
+  definer AS "isDefiner", needs_owner AS "needsOwner",
+  (array_agg(split_part(identity, '(', 1) ORDER BY identity))[:${MAX_NAMES + 1}] AS names,
+  coalesce(array_agg(id::text ORDER BY id) FILTER (WHERE definer OR needs_owner), '{}') AS ids
+FROM facts GROUP BY owner, kind, type, definer, needs_owner ORDER BY definer DESC, names, type`;
+
+/** Reads the objects of the session's database. `application` lists the application's roles, quoted for SQL. */
+export function readObjects(inner: Session, application: readonly string[]): Promise<ObjectGroup[]> {
+  return inner.query<ObjectGroup>(GROUPS, [application]);
+}
+
+/** What happens to one role's objects if the role is the application's. */
+export interface Holdings {
+  readonly kept: readonly ObjectGroup[];
+  /** The objects that can go to the owner role. */
+  readonly movable: readonly ObjectGroup[];
+}
+
+/** Divides the objects of one role. */
+export function holdingsOf(objects: readonly ObjectGroup[]): Holdings {
+  const isKept = ({ needsOwner, isDefiner }: ObjectGroup) => needsOwner || isDefiner;
+  return { kept: objects.filter(isKept), movable: objects.filter((group) => !isKept(group)) };
+}
+
+/** Returns whether a role has objects that the owner role should have. */
+export function needsHandover({ movable }: Holdings): boolean {
+  // An administrator's routines and schemas are no sign that it ran the migrations.
+  return movable.some(({ kind, belongsToAdministrator }) =>
+    !belongsToAdministrator || kind === "TABLE" || kind === "TYPE"
+  );
+}
+
+/** Returns the first few objects of each group. */
+export function objectsIn(groups: readonly ObjectGroup[]): { readonly name: string }[] {
+  return groups.flatMap(({ names }) => names).map((name) => ({ name }));
+}
