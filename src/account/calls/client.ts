@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { ImportFindings } from "../../providers/capabilities/logins.ts";
 import { TAG } from "../../api/constants.ts";
 import { type Clock, LONG_AGO, NEVER } from "../../util/clock.ts";
 import type { Metrics } from "../../telemetry/metrics.ts";
@@ -255,8 +256,9 @@ export class ProviderClient {
     credentials: LoginCredentials,
     priority: Priority,
     context: CallContext,
-  ): Promise<string | undefined> {
-    const call = async (o: CallOptions) => await this.#provider.logins?.inspectImport?.(id, credentials, o);
+  ): Promise<ImportFindings> {
+    const call = async (o: CallOptions) =>
+      await this.#provider.logins?.inspectImport?.(id, credentials, o) ?? {};
     return (await this.#traced({ verb: "login", priority, context, call })).value;
   }
 

@@ -17,6 +17,7 @@ import {
   ProviderError,
 } from "../../providers/provider.ts";
 import { normalize } from "../../resource/conditions/condition.ts";
+import { storedCondition } from "../../resource/conditions/condition.ts";
 import { causeThen } from "../../resource/conditions/provider_failure.ts";
 import { type Context, forSecret } from "../../resource/context.ts";
 import { planConnections } from "../../resource/model/connections.ts";
@@ -115,9 +116,17 @@ export async function checkImport(
   const user = database.access?.logins?.find((each) => isSameLogin(each, login))?.username;
   if (user === undefined) return false;
   try {
-    const problem = await env.client.inspectImport(database.id, { user, password }, priority, run.call);
+    const { problem, warning } = await env.client.inspectImport(
+      database.id,
+      { user, password },
+      priority,
+      run.call,
+    );
     const before = secret.importCheck;
-    secret.putImportCheck(problem);
+    if (warning !== undefined && isNewWarning(run.ctx, database, warning)) {
+      emit(env, object, { type: "Warning", reason: "ImportObstacles", action: "Adopt", note: warning });
+    }
+    secret.putImportCheck({ problem, warning });
     return before === undefined || before.problem !== problem;
   } catch (error) {
     if (!(error instanceof ProviderError)) throw error;
@@ -126,10 +135,17 @@ export async function checkImport(
     env.log.log("warn", "Failed to check the access to an imported database", fields);
     // Before its first password is published, an import has no earlier result to keep.
     if (secret.importCheck === undefined && bindingOf(object, undefined)?.id !== database.id) {
-      secret.putImportCheck(causeThen(normalize(error.message), UNCHECKED));
+      secret.putImportCheck({ problem: causeThen(normalize(error.message), UNCHECKED) });
     }
     return false;
   }
+}
+
+/** After a restart, only the status tells whether the import was already complete, and so has had its warning. */
+function isNewWarning({ object, secret }: Context, { id }: Database, warning: string): boolean {
+  if (secret.importCheck !== undefined) return secret.importCheck.warning !== warning;
+  return bindingOf(object, undefined)?.id !== id ||
+    storedCondition(object, "Synced")?.reason === "ImportIncomplete";
 }
 
 /**

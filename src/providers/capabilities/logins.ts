@@ -84,12 +84,19 @@ export interface Logins {
    */
   test?(id: string, credentials: LoginCredentials, options: CallOptions): Promise<string | undefined>;
   /**
-   * Returns the cause and the fix if every tenant has access to an imported database, or if its main user, whose
-   * credentials these are, cannot use or alter its objects. It changes nothing.
+   * Checks an imported database with the credentials of its main user. It changes nothing.
    */
   inspectImport?(
     id: string,
     credentials: LoginCredentials,
     options: CallOptions,
-  ): Promise<string | undefined>;
+  ): Promise<ImportFindings>;
+}
+
+/** What an administrator must know about an imported database. */
+export interface ImportFindings {
+  /** The cause and the fix if every tenant has access, or if the main user cannot use or alter the objects. */
+  readonly problem?: string | undefined;
+  /** A risk that the database already had before the import. It is set only if there is no `problem`. */
+  readonly warning?: string | undefined;
 }

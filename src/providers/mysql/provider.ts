@@ -90,7 +90,10 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
     lock: inSession((database, request) => database.lock(request)),
     purge: inSession((database, request) => database.purge(request)),
     inspectImport: (server, { name }, call) =>
-      server.pool.run(call, (session) => openImport(session, server.info!.engine, name)),
+      server.pool.run(
+        call,
+        async (session) => ({ problem: await openImport(session, server.info!.engine, name) }),
+      ),
     testLogin({ pool, usersRequireTls }, id, call, credentials) {
       // The operator's own TLS would hide that clients which follow the Secret are refused.
       const stale = usersRequireTls ? undefined : "the user requires TLS, but the class no longer does";

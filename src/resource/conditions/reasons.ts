@@ -325,7 +325,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "Every tenant on the server has access to an imported database, or its login cannot use or alter objects that other roles own, or the operator could not check that yet.",
     operator:
       "Keeps managing the database, and checks again after each poll. It does not change these grants or owners.",
-    user: "Ask an administrator to run the statements in the message.",
+    user: "Ask an administrator to run the statements in the message, or to follow the guide that it names.",
   },
   InvalidSpec: {
     actionBy: "user",

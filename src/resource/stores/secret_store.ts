@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { ImportFindings } from "../../providers/capabilities/logins.ts";
 import { isOlderVersion } from "../../api/resource_version.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
 import type { ObservedSecret, OwnSecret } from "../model/connection_secret.ts";
@@ -128,7 +129,7 @@ export class SecretStore {
   /** Whether the password must be set again, because the server rejected it. */
   suspect = false;
   /** What this process last found when it checked an imported database. Only set for the main user. */
-  importCheck: { readonly problem: string | undefined } | undefined;
+  importCheck: ImportFindings | undefined;
 
   /** Each user has its own `backoff`, so that its failures never delay another. */
   constructor(readonly user: string | undefined, readonly backoff: Readonly<Backoff>) {}
@@ -147,8 +148,8 @@ export class SecretStore {
     this.sourceRead = read;
   }
 
-  putImportCheck(problem: string | undefined): void {
-    this.importCheck = { problem };
+  putImportCheck(findings: ImportFindings): void {
+    this.importCheck = findings;
   }
 
   markServed(now: number): void {

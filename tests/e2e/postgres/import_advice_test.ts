@@ -49,7 +49,7 @@ async function handmake(
       throw error;
     }
     secret.user = (await provider.logins.setPassword(id, { password: PASSWORD }, CALL)).access!.username;
-    return await provider.logins.inspectImport(id, secret, CALL);
+    return (await provider.logins.inspectImport(id, secret, CALL)).problem;
   }
   /** Runs the SQL as a terminal does, which goes on after an error. */
   const paste = (message: string | undefined, database = name) =>

@@ -271,7 +271,7 @@ onSharedServer("an import does not advise taking over what a tenant planted", as
   await sql(server, "CREATE VIEW planted AS SELECT 1", { ...thief.login, database: "legacy" });
   await sql(server, "REVOKE CONNECT ON DATABASE legacy FROM PUBLIC");
   const credentials = { user: access!.username, password: PASSWORD };
-  assertEquals(await provider.logins.inspectImport(id, credentials, CALL), undefined);
+  assertEquals(await provider.logins.inspectImport(id, credentials, CALL), { warning: undefined });
   await dropImport(provider, id, (text) => sql(server, text));
   await provider.delete(thief.id, CALL);
   await sql(server, "DROP ROLE legacy");

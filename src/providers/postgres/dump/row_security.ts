@@ -11,9 +11,12 @@ import { printable } from "../../classify.ts";
 import { isLeftBehind } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
+import { isCreated } from "../catalog/rows.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
 import { identifier, literal } from "../statements.ts";
+import { readObjects, runsAsAdministrator } from "../users/import/objects.ts";
+import { OBSTACLES_GUIDE } from "../users/import/obstacles.ts";
 import { cannotCopy, dumped, listed, type Purpose, withWholeStatements } from "./fidelity.ts";
 
 /** Marks a table whose forcing is suspended. A policy without an expression has no effect, and a dump carries it. */
@@ -80,11 +83,15 @@ export async function checkRowSecurity(
   const { others, forced, suspended } = findings;
   if (others.length > 0) {
     const cause = `Row-level security hides rows of ${listed(others)} from the source's owner, ` +
-      "because another role owns that. Unless it is a superuser, first grant it the owner role, or it loses access. ";
+      "because another role owns that. ";
+    if (!isCreated(found.key) && (await readObjects(inner, [])).some(runsAsAdministrator)) {
+      throw cannotCopy(`${cause}Ask an administrator to follow ${OBSTACLES_GUIDE}.`);
+    }
+    const caveat = "Unless it is a superuser, first grant it the owner role, or it loses access. ";
     const how = "in that database, if its owner may see and change all rows";
     throw cannotCopy(withWholeStatements(
       others.map((table) => `ALTER TABLE ${printable(table, 1_024)} OWNER TO ${identifier(found.owner)}`),
-      (statements) => cause + askToRun(statements.join("; "), how),
+      (statements) => cause + caveat + askToRun(statements.join("; "), how),
     ));
   }
   const notices = suspended.length === 0 ? [] : [

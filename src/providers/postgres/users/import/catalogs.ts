@@ -49,3 +49,6 @@ export const WITH_CATALOGS = `WITH db AS (SELECT * FROM pg_database WHERE datnam
   holders AS (${HOLDERS}),
   tables AS (SELECT o.*, relrowsecurity AS secured FROM objects o JOIN pg_class c ON c.oid = id
     WHERE type = 'table' AND owner IN (SELECT oid FROM holders))`;
+
+/** SQL that is true for a row of `pg_proc` whose code names a catalog of passwords, as a pooler's lookup does. */
+export const READS_PASSWORDS = "concat(prosrc, prosqlbody) ~* 'pg_(authid|shadow)'";

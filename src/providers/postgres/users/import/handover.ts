@@ -1,7 +1,7 @@
 /**
  * Gives an imported database's objects to its owner role, and takes nothing from their former owners.
  *
- * `REASSIGN OWNED` cannot do that. It would also give away a role's other databases and `SECURITY DEFINER` routines.
+ * `REASSIGN OWNED` cannot do that. It would also give away a role's other databases, and the objects that must stay.
  *
  * @module
  */
@@ -9,6 +9,7 @@ import { literal } from "../../statements.ts";
 import { RIGHTS } from "../privileges.ts";
 import { OBJECTS } from "./catalogs.ts";
 import { needsHandover, objectsIn } from "./objects.ts";
+import { heldByObstacles } from "./obstacles.ts";
 import { named, type Remedy } from "./remedy.ts";
 import type { Holder, Survey } from "./survey.ts";
 
@@ -29,12 +30,14 @@ export function handover(survey: Survey, owner: string): Remedy[] {
   const guests = others.filter((role) =>
     !role.isApplication && (isNew ? role.tables.owned > 0 : role.hidesTables)
   );
+  const sharing = guests.length > 0 ? [shareTables(guests, owner)] : [];
+  if (givers.length > 0 && survey.obstacles.length > 0) return [heldByObstacles(survey, "works"), ...sharing];
   return [
     ...(givers.length > 0 ? [changeOwners(givers, owner)] : []),
     ...(members.length > 0
       ? [membership(members, owner, survey), shareLaterObjects(survey, members, owner)]
       : []),
-    ...(guests.length > 0 ? [shareTables(guests, owner)] : []),
+    ...sharing,
   ];
 }
 
@@ -42,7 +45,7 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
   const target = literal(owner);
   const keptIds = givers.flatMap((role) => role.kept).flatMap(({ ids }) => ids);
   const exceptions = keptIds.length > 0 ? ` AND id NOT IN (${keptIds.join(", ")})` : "";
-  const handed = `SELECT * FROM objects WHERE owner IN ${among(givers)} AND NOT definer${exceptions}`;
+  const handed = `SELECT * FROM objects WHERE owner IN ${among(givers)}${exceptions}`;
   const logins = givers.filter(({ isAdministrator }) => !isAdministrator);
   const steps = [
     // A sequence follows its table, and the new owner of a table needs rights on the schema.
@@ -62,12 +65,17 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
       FROM pg_largeobject_metadata WHERE lomowner IN ${among(givers)}`,
   ].filter(Boolean).join(" UNION ALL ");
   const hasDefaults = givers.some((role) => role.hasDefaultPrivileges);
+  const definers = objectsIn(givers.flatMap(({ movable }) => movable).filter(({ isDefiner }) => isDefiner));
   return {
+    // A new owner of the database could run its code through the objects that an administrator still has.
+    needsQueries: givers.some(({ isAdministrator }) => isAdministrator),
     sentences: [
       `The Secret's login cannot alter the objects of ${named(givers)}. ` +
       `The loop gives their schemas, tables, ` +
       `types and routines to ${owner}, keeps the grants on those, and adds the resource's users. ` +
       "It shares their large objects, and briefly locks the tables.",
+      definers.length > 0 &&
+      `These SECURITY DEFINER routines then run with only the rights of ${owner}: ${named(definers)}.`,
       givers.some((role) => role.hasPolicies) &&
       "The Secret's login then bypasses row-level security that is not forced, unlike an entry of spec.users.",
       logins.length > 0 && `${owner} also gets what ${named(logins)} may do with the other objects.`,
@@ -161,13 +169,15 @@ function grantLater(
 }
 
 /** Names the objects that do not go to `owner`. */
-export function keptObjects({ holders, strangers }: Survey, owner: string): Remedy {
-  const kept = holders.filter(({ name }) => name !== owner).flatMap((role) => objectsIn(role.kept));
+export function keptObjects({ holders, obstacles, strangers }: Survey, owner: string): Remedy {
+  const kept = holders.filter(({ name }) => name !== owner).flatMap((role) =>
+    role.isApplication ? role.kept : [...role.movable.filter(({ isDefiner }) => isDefiner), ...role.kept]
+  ).filter((group) => !obstacles.includes(group));
   return {
     sentences: [
-      kept.length > 0 &&
-      `These objects keep their owners: ${named(kept)}. Review each SECURITY DEFINER routine, ` +
-        "because the Secret's login can change what it runs, and so gain its owner's rights, even a superuser's.",
+      kept.length > 0 && `These objects keep their owners: ${named(objectsIn(kept))}.`,
+      kept.some(({ isDefiner, isSafeLookup }) => isDefiner && !isSafeLookup) &&
+      "Review each SECURITY DEFINER routine among them, because the Secret's login can gain its owner's rights.",
       strangers.length > 0 &&
       `The application could run the functions or views of ${named(strangers)}. ` +
         "Drop any that you do not trust.",

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { ImportFindings } from "../../../capabilities/logins.ts";
 import type { LoginCredentials } from "../../../provider.ts";
 import type { Call } from "../../../sql/call.ts";
 import type { DatabaseId } from "../../../sql/names.ts";
@@ -12,6 +13,7 @@ import type { Server } from "../../server/server.ts";
 import type { Session } from "../../session.ts";
 import { closing } from "./guests.ts";
 import { handover, keptObjects } from "./handover.ts";
+import { obstacleWarning } from "./obstacles.ts";
 import { describeRemedies } from "./remedy.ts";
 import { surveyOf } from "./survey.ts";
 
@@ -21,12 +23,12 @@ export function inspectImport(
   { name: database }: DatabaseId,
   call: Call,
   credentials: LoginCredentials,
-): Promise<string | undefined> {
+): Promise<ImportFindings> {
   const inspect = async (inner: Session) => {
     const survey = await surveyOf(inner, address.user);
     const remedies = [...await closing(inner, survey), ...handover(survey, survey.owner)];
-    if (remedies.length === 0) return undefined;
-    return describeRemedies([...remedies, keptObjects(survey, survey.owner)], survey.database);
+    if (remedies.length === 0) return { warning: obstacleWarning(survey) };
+    return { problem: describeRemedies([...remedies, keptObjects(survey, survey.owner)], survey.database) };
   };
   return pool.runAs(call, { ...credentials, database }, undefined, inspect)
     .catch((error: unknown) => Promise.reject(asTenantError(call, error)));

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Session } from "../../session.ts";
-import { ADMINISTRATORS, WITH_CATALOGS } from "./catalogs.ts";
+import { ADMINISTRATORS, READS_PASSWORDS, WITH_CATALOGS } from "./catalogs.ts";
 import { MAX_NAMES } from "./remedy.ts";
 
 /** The objects that have the same owner, type and properties. Groups keep the result small for thousands of tables. */
@@ -20,6 +20,8 @@ export interface ObjectGroup {
   readonly isDefiner: boolean;
   /** Whether they would stop working under another owner, or would give that owner more rights. */
   readonly needsOwner: boolean;
+  /** Whether they are password lookups in which no name can resolve to a tenant's object. */
+  readonly isSafeLookup: boolean;
   /** The first few names. */
   readonly names: readonly string[];
   /** The OIDs. They are read only if `isDefiner` or `needsOwner` is true, because no other object can be kept. */
@@ -51,9 +53,17 @@ const KEPT_RELATIONS = `WITH RECURSIVE sources AS (${VIEW_SOURCES}), found (id) 
 const TOOLS = `SELECT pronamespace FROM pg_proc WHERE prosecdef AND proowner IN ${ADMINISTRATORS}
   EXCEPT SELECT relnamespace FROM pg_class JOIN tables ON id = oid`;
 
+/**
+ * Selects the routines with which a pooler looks up a user's password. Unless `pg_temp` comes last in a `search_path`,
+ * a temporary view can take the place of a system catalog.
+ */
+const LOOKUPS = `SELECT oid, proconfig @> '{"search_path=pg_catalog, pg_temp"}' AS is_safe FROM pg_proc
+  WHERE prosecdef AND proowner IN ${ADMINISTRATORS} AND pronargs > 0 AND ${READS_PASSWORDS}`;
+
 /** Selects the routines of event triggers, in untrusted languages, and of tools. */
 const KEPT_ROUTINES = `SELECT p.oid FROM pg_proc p JOIN pg_language l ON l.oid = prolang
-  WHERE prorettype = 'event_trigger'::regtype OR (prokind <> 'a' AND NOT lanpltrusted) OR pronamespace IN (TABLE tools)`;
+  WHERE prorettype = 'event_trigger'::regtype OR (prokind <> 'a' AND NOT lanpltrusted) OR pronamespace IN (TABLE tools)
+  UNION SELECT oid FROM lookups`;
 
 /** SQL for {@linkcode ObjectGroup.needsOwner}. A sequence stays with its table. */
 const NEEDS_OWNER = `CASE
@@ -69,12 +79,14 @@ const GROUPS = `${WITH_CATALOGS},
   application (member) AS (SELECT unnest($1::regrole[])::oid),
   kept_relations AS MATERIALIZED (${KEPT_RELATIONS}),
   tools AS (${TOOLS}),
-  facts AS MATERIALIZED (SELECT *, ${NEEDS_OWNER} AS needs_owner FROM objects)
+  lookups AS (${LOOKUPS}),
+  facts AS MATERIALIZED (SELECT *, ${NEEDS_OWNER} AS needs_owner,
+    definer AND id IN (SELECT oid FROM lookups WHERE is_safe) AS safe_lookup FROM objects)
 SELECT owner::regrole::text, owner IN ${ADMINISTRATORS} AS "belongsToAdministrator", kind, type,
-  definer AS "isDefiner", needs_owner AS "needsOwner",
+  definer AS "isDefiner", needs_owner AS "needsOwner", safe_lookup AS "isSafeLookup",
   (array_agg(split_part(identity, '(', 1) ORDER BY identity))[:${MAX_NAMES + 1}] AS names,
   coalesce(array_agg(id::text ORDER BY id) FILTER (WHERE definer OR needs_owner), '{}') AS ids
-FROM facts GROUP BY owner, kind, type, definer, needs_owner ORDER BY definer DESC, names, type`;
+FROM facts GROUP BY owner, kind, type, definer, needs_owner, safe_lookup ORDER BY definer DESC, names, type`;
 
 /** Reads the objects of the session's database. `application` lists the application's roles, quoted for SQL. */
 export function readObjects(inner: Session, application: readonly string[]): Promise<ObjectGroup[]> {
@@ -89,9 +101,35 @@ export interface Holdings {
 }
 
 /** Divides the objects of one role. */
-export function holdingsOf(objects: readonly ObjectGroup[]): Holdings {
-  const isKept = ({ needsOwner, isDefiner }: ObjectGroup) => needsOwner || isDefiner;
+export function holdingsOf(
+  objects: readonly ObjectGroup[],
+  database: { readonly forcesRowSecurity: boolean },
+): Holdings {
+  // Forced policies would limit the routines' new owner, so they would silently see fewer rows.
+  const keepsDefiners = database.forcesRowSecurity || !handsOverSchema(objects);
+  const isKept = ({ needsOwner, isDefiner, belongsToAdministrator }: ObjectGroup) =>
+    needsOwner || (isDefiner && belongsToAdministrator && keepsDefiners);
   return { kept: objects.filter(isKept), movable: objects.filter((group) => !isKept(group)) };
+}
+
+/** An administrator's routines are the application's only if it ran migrations, and keeps no table that they may need. */
+function handsOverSchema(objects: readonly ObjectGroup[]): boolean {
+  if (objects.some((group) => group.needsOwner && isTable(group))) return false;
+  return objects.some(({ kind, type, needsOwner }) =>
+    !needsOwner && (kind === "TABLE" || kind === "TYPE") && type !== "sequence"
+  );
+}
+
+function isTable({ type }: ObjectGroup): boolean {
+  return ["table", "foreign table", "materialized view"].includes(type);
+}
+
+/**
+ * Returns whether the database's owner could use these objects to run its own code as an administrator. That includes
+ * tables, because `ANALYZE` and `REFRESH` call functions as a table's owner. What the code can reach is not analyzed.
+ */
+export function runsAsAdministrator(group: ObjectGroup): boolean {
+  return group.belongsToAdministrator && (group.isDefiner ? !group.isSafeLookup : isTable(group));
 }
 
 /** Returns whether a role has objects that the owner role should have. */

@@ -11,6 +11,7 @@ import type { Session } from "../../session.ts";
 import { identifier, literal, RECORDS, SIBLINGS } from "../../statements.ts";
 import { closing } from "./guests.ts";
 import { handover, keptObjects, membership } from "./handover.ts";
+import { heldByObstacles, UNSURVEYED } from "./obstacles.ts";
 import { describeRemedies, type Remedy } from "./remedy.ts";
 import { type Survey, surveyOf } from "./survey.ts";
 
@@ -72,6 +73,9 @@ export async function ownerAdvice(session: Session, found: CatalogEntry, owner: 
   if (!inside) return adviceFromOutside(found, owner);
 
   const { survey, closed } = inside;
+  if (!isConfined(owner) && survey.obstacles.length > 0) {
+    return describeRemedies([heldByObstacles(survey, "waits"), ...closed], owner.database);
+  }
   const next = isConfined(owner) ? owner : await applicationsRole(session, found, owner, survey);
   const name = next?.name ?? owner.dedicated;
   const [before, after] = changeOwner(owner, next);
@@ -99,11 +103,16 @@ function adviceFromOutside({ name, record, row }: CatalogEntry, owner: Owner): s
       sentences: [owner.createdb && "NOCREATEDB takes its right to create databases."],
       statements: [owner.createdb && `ALTER ROLE ${owner.name} NOCREATEDB`],
     };
-    return describeRemedies([...changeOwner(owner, owner), demotion]);
+    return describeRemedies([...changeOwner(owner, owner), demotion, UNSURVEYED]);
   }
   const [before, after] = changeOwner(owner, undefined);
   const server = { major: versionOf(row.version).major, operator: owner.operator };
-  const remedies = [before, membership(owner.isSuperuser ? [] : [owner], owner.dedicated, server), after];
+  const remedies = [
+    before,
+    membership(owner.isSuperuser ? [] : [owner], owner.dedicated, server),
+    after,
+    UNSURVEYED,
+  ];
   if (record === undefined) return describeRemedies(remedies);
   const forgetting: Remedy = {
     sentences: ["DELETE removes the operator's record of the former owner."],

@@ -19,6 +19,8 @@ export interface Remedy {
   readonly mustSucceed?: boolean;
   /** Queries that select statements for the imported database, so that the SQL does not grow with its tables. */
   readonly queries?: Parts;
+  /** Whether all statements would be unsafe without these queries, which cannot run in another database. */
+  readonly needsQueries?: boolean;
 }
 
 /** How many roles or objects a sentence names. */
@@ -38,24 +40,31 @@ export function describeRemedies(remedies: readonly Remedy[], database?: string)
   const queries = all("queries");
   const sentences = all("sentences");
   if (queries.length > 0) {
-    statements.push(executing(queries, database!));
+    const position = remedies.some(({ needsQueries }) => needsQueries) ? 0 : statements.length;
+    statements.splice(position, 0, stopOutside(database!));
+    statements.push(executing(queries));
     sentences.push("Whoever runs this must be a superuser, or a member of the objects' old and new owners.");
   }
+  if (statements.length === 0) return sentences.join(" ");
   const isAtomic = queries.length > 0 || remedies.some(({ mustSucceed }) => mustSucceed);
   const sql = isAtomic ? block(statements.join("; ")) : statements.join("; ");
   return [...sentences, askToRun(sql, database && `in database ${database}`)].join(" ");
+}
+
+/** Returns PL/pgSQL that ends the block in any other database, and keeps later names from resolving to a tenant's objects. */
+function stopOutside(database: string): string {
+  return "SET LOCAL search_path = pg_catalog, pg_temp; " +
+    `IF quote_ident(current_database()) <> ${literal(database)} THEN ` +
+    "RAISE WARNING 'This is another database, so no object was changed'; RETURN; END IF";
 }
 
 /**
  * Returns PL/pgSQL that runs what the queries select. Changing a table's owner locks the table. The code releases its
  * locks and tries again long before the server would end one of the application's transactions as a deadlock.
  */
-function executing(queries: readonly string[], database: string): string {
+function executing(queries: readonly string[]): string {
   const loops = queries.map((query) => `FOR step IN ${query} LOOP EXECUTE step; END LOOP;`).join(" ");
-  return `SET LOCAL search_path = pg_catalog, pg_temp; SET LOCAL lock_timeout = 100;
-    IF quote_ident(current_database()) <> ${literal(database)} THEN
-      RAISE WARNING 'This is another database, so no object was changed'; RETURN;
-    END IF;
+  return `SET LOCAL lock_timeout = 100;
     FOR attempt IN 1..100 LOOP DECLARE step pg_catalog.text; BEGIN ${loops} EXIT;
     EXCEPTION WHEN lock_not_available THEN IF attempt = 100 THEN RAISE; END IF; PERFORM pg_sleep(0.2);
     END; END LOOP`.replace(/\n */g, " ");

@@ -5,7 +5,7 @@
  */
 import type { Session } from "../../session.ts";
 import { ADMINISTRATORS, HAS_OTHER_DATABASE, WITH_CATALOGS } from "./catalogs.ts";
-import { type Holdings, holdingsOf, readObjects } from "./objects.ts";
+import { type Holdings, holdingsOf, type ObjectGroup, readObjects, runsAsAdministrator } from "./objects.ts";
 import { canActAsOwner, isApplicationRole, type RoleFacts, type SessionFacts } from "./roles.ts";
 
 /** The names are quoted for SQL. */
@@ -17,15 +17,23 @@ interface DatabaseRow extends Readonly<Record<"database" | "operator" | "owner",
   readonly belongsToAdministrator: boolean;
   /** Whether any table forces row-level security on its owner. */
   readonly forcesRowSecurity: boolean;
+  /** Whether the owner can read every row, as a backup must. */
+  readonly isReadable: boolean;
 }
 
-const DATABASE =
-  `SELECT quote_ident(datname) AS database, quote_ident($1) AS operator, datdba::regrole::text AS owner,
+/** Selects the tables and sequences that a missing grant or another role's policies hide from the database's owner. */
+const HIDDEN = `SELECT FROM objects JOIN pg_class c ON c.oid = id WHERE relkind IN ('r', 'p', 'S') AND (
+  NOT has_table_privilege(datdba, c.oid, 'SELECT') OR NOT has_schema_privilege(datdba, relnamespace, 'USAGE')
+  OR relrowsecurity AND NOT pg_has_role(datdba, relowner, 'USAGE'))`;
+
+const DATABASE = `${WITH_CATALOGS}
+SELECT quote_ident(datname) AS database, quote_ident($1) AS operator, datdba::regrole::text AS owner,
   current_setting('server_version_num')::int / 10000 AS major,
   has_database_privilege('public', oid, 'CONNECT') AS "isOpen",
   datdba IN ${ADMINISTRATORS} AS "belongsToAdministrator",
-  EXISTS (SELECT FROM pg_class WHERE relforcerowsecurity) AS "forcesRowSecurity"
-FROM pg_database WHERE datname = current_database()`;
+  EXISTS (SELECT FROM pg_class WHERE relforcerowsecurity) AS "forcesRowSecurity",
+  NOT EXISTS (${HIDDEN}) AS "isReadable"
+FROM db`;
 
 interface RoleRow extends RoleFacts {
   /** Quoted for SQL. */
@@ -93,6 +101,8 @@ export interface Holder extends RoleRow, Holdings {
 /** Who owns an imported database and its objects. */
 export interface Survey extends DatabaseRow {
   readonly holders: readonly Holder[];
+  /** The objects that would still run code as an administrator after the handover. While there are any, no owner may change. */
+  readonly obstacles: readonly ObjectGroup[];
   /** The roles, including other tenants', that have routines or views here, and are not the application's. */
   readonly strangers: readonly { readonly name: string }[];
 }
@@ -103,13 +113,18 @@ export async function surveyOf(inner: Session, operator: string): Promise<Survey
   const roles = await inner.query<RoleRow>(ROLES);
   const application = roles.filter((role) => isApplicationRole(role, database)).map(({ name }) => name);
   const objects = await readObjects(inner, application);
-
-  const keptIds = objects.filter((group) => group.needsOwner || group.isDefiner).flatMap(({ ids }) => ids);
-  const sessions = await inner.query<SessionFacts & { name: string }>(SESSIONS, [keptIds]);
-  const holders = roles.map((role) => ({
+  const judged = roles.map((role) => ({
     ...role,
-    ...holdingsOf(objects.filter(({ owner }) => owner === role.name)),
+    ...holdingsOf(objects.filter(({ owner }) => owner === role.name), database),
     isApplication: application.includes(role.name),
+  }));
+  const handed = judged.filter(({ isApplication }) => isApplication).flatMap(({ movable }) => movable);
+  const obstacles = objects.filter((group) => runsAsAdministrator(group) && !handed.includes(group));
+
+  const keptIds = judged.flatMap(({ kept }) => kept).flatMap(({ ids }) => ids);
+  const sessions = await inner.query<SessionFacts & { name: string }>(SESSIONS, [keptIds]);
+  const holders = judged.map((role) => ({
+    ...role,
     canActAsOwner: sessions.some((facts) => facts.name === role.name && canActAsOwner(facts, database)),
   }));
 
@@ -118,5 +133,5 @@ export async function surveyOf(inner: Session, operator: string): Promise<Survey
     owner
   );
   const strangers = await inner.query<{ name: string }>(NON_MEMBERS, [authors]);
-  return { ...database, holders, strangers };
+  return { ...database, holders, obstacles, strangers };
 }

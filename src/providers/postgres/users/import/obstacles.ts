@@ -1,0 +1,44 @@
+/**
+ * Explains the obstacles to an import. Each cure needs a decision, so the messages lead to the guide and have no SQL.
+ *
+ * @module
+ */
+import { objectsIn } from "./objects.ts";
+import { named, type Remedy } from "./remedy.ts";
+import type { Survey } from "./survey.ts";
+
+/** Where the cures are. */
+export const OBSTACLES_GUIDE = "docs/tasks/administrator/import.md#remove-the-obstacles";
+
+/** Returns the advice that takes the place of all changes of an owner. */
+export function heldByObstacles({ obstacles, isReadable }: Survey, secret: "waits" | "works"): Remedy {
+  const backups = isReadable
+    ? "The Secret and the backups do not wait for that."
+    : "The Secret does not wait for that. The backups wait, because the owner cannot read every row.";
+  return {
+    sentences: [
+      `These objects run code with an administrator's rights: ${named(objectsIn(obstacles))}.`,
+      "The import must change owners, which could give those rights to the Secret's login.",
+      `First ask an administrator to follow ${OBSTACLES_GUIDE}.`,
+      secret === "waits" ? "The Secret and the backups wait until then." : backups,
+    ],
+  };
+}
+
+/** Returns the warning for a complete import, if it has obstacles. The names come last, because an Event can be cut. */
+export function obstacleWarning({ obstacles, isReadable }: Survey): string | undefined {
+  if (obstacles.length === 0) return undefined;
+  const backups = isReadable ? "" : "The backups wait, because the owner cannot read every row. ";
+  return "The Secret's login can gain an administrator's rights, as the database's owner could before the import. " +
+    `Ask an administrator to follow ${OBSTACLES_GUIDE}. ${backups}` +
+    `These objects run code with such rights: ${named(objectsIn(obstacles))}.`;
+}
+
+/** The caveat for advice that is given without a survey. */
+export const UNSURVEYED: Remedy = {
+  sentences: [
+    "The operator did not look inside the database.",
+    "An administrator's routines or tables there could give the Secret's login an administrator's rights, " +
+    `so first follow ${OBSTACLES_GUIDE}.`,
+  ],
+};
