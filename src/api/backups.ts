@@ -63,3 +63,6 @@ export function removalCommand(folder: string): string {
   if (folder.startsWith("s3:")) return `aws s3 rm --recursive ${folder}`;
   return `rm -r ${shellWord(folder.slice("file://".length))}`;
 }
+
+/** The steps for a load that changes the owners of views or routines that row-level security limits. */
+export const ROW_SECURITY_GUIDE = "docs/tasks/administrator/keep-row-security.md";

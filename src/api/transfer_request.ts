@@ -17,6 +17,8 @@ const common = {
    * only asks whether the transfer would work, and what would differ.
    */
   generation: z.int32().min(0).optional(),
+  /** Whether a load may change the owners of views and routines that row-level security limits. */
+  allowOwnerChange: z.boolean().optional(),
   /** When the request was made. */
   time: z.iso.datetime({ offset: true }),
 };
@@ -61,7 +63,7 @@ const requestSchema = z.union([
 /** The value of the transfer annotation, as JSON. */
 export type TransferRequest = z.infer<typeof requestSchema>;
 
-/** What a request asks for, without the fields that tie it to one resource at one time. */
+/** What a request asks for, without the fields that all kinds have. */
 export type TransferIntent = WithoutCommon<TransferRequest>;
 
 /** The intents of certain kinds. */

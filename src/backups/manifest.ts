@@ -59,12 +59,16 @@ const obstacle = z.object({ message: z.string().max(1_024), needsAdministrator: 
 /** See `Prepared.prerequisites`. */
 const prerequisites = z.string().max(64).optional();
 
+/** See `Prepared.changesOwners`. */
+const changesOwners = z.boolean().optional();
+
 /** Schema of a description. The provider validates its `details`. */
 export const descriptionSchema = z.object({
   format,
   database,
   obstacle,
   prerequisites,
+  changesOwners,
   details: z.unknown(),
 });
 
@@ -77,6 +81,7 @@ export const manifestSchema = z.object({
   database,
   obstacle,
   prerequisites,
+  changesOwners,
   /** The moment that the data is from. */
   dataTime: time,
   /** The ID of the user's request, unless the backup was scheduled. */

@@ -41,6 +41,8 @@ export interface Command {
   readonly verbose: boolean;
   readonly undo: boolean;
   readonly yes: boolean;
+  /** Whether to load the data even if views or routines then bypass row-level security. */
+  readonly allowOwnerChange: boolean;
   /** Whether to restart the workloads that use the Secrets. */
   readonly restart: boolean;
   /** Whether an added server replaces the listed one with its address. */

@@ -44,7 +44,8 @@ export function createLazyProvider(
   // These methods return at once, and only the methods of their results do I/O.
   const ends = {
     source: (transfer: TransferRef) => standIn(({ transfers }) => transfers!.source(transfer)),
-    backupSource: (description: unknown) => standIn(({ transfers }) => transfers!.backupSource(description)),
+    backupSource: (description: unknown, load: TransferRef) =>
+      standIn(({ transfers }) => transfers!.backupSource(description, load)),
     target: (transfer: TransferRef) => standIn(({ transfers }) => transfers!.target(transfer)),
   };
   const capability = (name: Capability) =>

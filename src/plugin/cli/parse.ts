@@ -43,7 +43,10 @@ export function parseCommand(args: readonly string[]): Command | string {
 /** Accepts two spellings that kubectl has and Commander lacks: `-n=shop` and `--yes=true`. */
 export function normalize(arg: string): string {
   return arg.replace(/^(-[nso])=(?=.)/, "$1")
-    .replace(/^(--(?:yes|undo|restart|replace|lost|verbose|insecure-skip-tls-verify))=true$/, "$1");
+    .replace(
+      /^(--(?:yes|undo|restart|replace|lost|verbose|allow-owner-change|insecure-skip-tls-verify))=true$/,
+      "$1",
+    );
 }
 
 function isHelp({ code }: CommanderError): boolean {
@@ -89,6 +92,7 @@ function flagsOf(parser: Parser) {
     undo: flags.undo === true,
     verbose: flags.verbose === true,
     yes: flags.yes === true,
+    allowOwnerChange: flags.allowOwnerChange === true,
     restart: flags.restart === true,
     replace: flags.replace === true,
     lost: flags.lost === true,

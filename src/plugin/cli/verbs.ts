@@ -26,6 +26,7 @@ const LONG = "12h";
 
 const OUTPUT = { "-o, --output <FORMAT>": "print the result as json" };
 const WITHOUT_ROLE = { "--without-role <ROLE>": "load the backup without this missing role (repeatable)" };
+const OWNER_CHANGE = { "--allow-owner-change": "go on even if views then bypass row-level security" };
 const SWITCH_FLAGS = {
   "--restart": "afterward, restart the workloads that use the Secrets",
   "-y, --yes": "do not ask for confirmation",
@@ -95,6 +96,7 @@ const DEFINITIONS = {
       "--undo": "go back to the data that the last restore replaced",
       "--version <MAJOR>": "if the server is lost, recover to this major version",
       ...WITHOUT_ROLE,
+      ...OWNER_CHANGE,
       ...SWITCH_FLAGS,
     },
     timeout: LONG,
@@ -108,7 +110,7 @@ const DEFINITIONS = {
   "move": {
     summary: "Move a database to another server, with downtime",
     operands: ["<NAME>"],
-    flags: MOVE_FLAGS,
+    flags: { ...MOVE_FLAGS, ...OWNER_CHANGE },
     timeout: LONG,
     role: "edit",
     examples: { "Upgrade, and restart the applications": "orders --version 18 --restart" },

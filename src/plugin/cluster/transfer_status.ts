@@ -44,7 +44,8 @@ export function acceptedIntent(database: ExternalDatabase): TransferIntent | und
   if (requestIdOf(annotation) !== database.status?.transfer?.request) return undefined;
   // The operator has validated it.
   const request: TransferRequest = JSON.parse(annotation);
-  const { uid: _uid, providerId: _id, generation: _generation, time: _time, ...intent } = request;
+  const { uid: _uid, providerId: _id, generation: _generation, time: _time, allowOwnerChange: _, ...intent } =
+    request;
   return intent;
 }
 

@@ -128,7 +128,8 @@ function requestFor(
   const { metadata: { uid }, status } = database;
   if (intent.kind !== "Recovery" && isLost(database)) throw new Error(problemOf(database));
   const time = new Date(invocation.clock.now()).toISOString();
-  return { ...intent, uid, providerId: status!.providerId!, generation, time };
+  const consent = invocation.allowOwnerChange && { allowOwnerChange: true };
+  return { ...intent, ...consent, uid, providerId: status!.providerId!, generation, time };
 }
 
 /**

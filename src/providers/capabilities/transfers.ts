@@ -58,11 +58,16 @@ export interface TransferRef {
   readonly trial?: TrialKind | undefined;
   /** Set for `check` and `prepare` of a recovery. */
   readonly recovery?: RecoveryPlan | undefined;
+  /** Whether the user accepts that views and routines bypass row-level security after the load. */
+  readonly allowOwnerChange?: boolean | undefined;
   /** Whether a backup's dump ends as soon as other sessions have repeatedly waited for its locks. */
   readonly givesWay?: boolean | undefined;
   /** The end of a move whose server is gone. `finish` and `discard` then do what they can on the other. */
   readonly gone?: "source" | "target" | undefined;
 }
+
+/** What a source must know about the transfer that loads it. */
+export type LoadRequest = Pick<TransferRef, "kind" | "allowOwnerChange">;
 
 /** What a recovered database must be, whatever its source says. */
 export interface RecoveryPlan {
@@ -160,6 +165,8 @@ export interface Prepared extends Differences {
   readonly obstacle?: LoadObstacle | undefined;
   /** Only for a backup: a checksum of what its load needs from the class, which only a trial can check. */
   readonly prerequisites?: string | undefined;
+  /** Only for a backup: whether its load needs {@linkcode TransferRef.allowOwnerChange}. */
+  readonly changesOwners?: true | undefined;
 }
 
 /** Whether a transfer can still commit (`open`), has committed, or never will (`aborted`). */
@@ -270,7 +277,7 @@ export interface Transfers {
    * Returns the source that reads a backup, and needs no server. `description` is what the backup's `prepare` returned,
    * after its way through the bucket. The source fails as `rejected` if that is invalid.
    */
-  backupSource(description: unknown): Source;
+  backupSource(description: unknown, load: LoadRequest): Source;
   target(transfer: TransferRef): Target;
   /** Drops replaced data whose window has ended by the server's clock. Succeeds if it is already gone. */
   purgeReplaced(

@@ -33,7 +33,7 @@ const ENDS: Readonly<Record<TransferKind, { source: End<Source>; target: End<Tar
   Backup: { source: ownDatabase, target: backupTarget },
   ScheduledBackup: { source: ownDatabase, target: backupTarget },
   // Without its description, a backup can only be closed.
-  Trial: { source: () => backupSource(undefined), target: trialTarget },
+  Trial: { source: (_, transfer) => backupSource(undefined, transfer), target: trialTarget },
 };
 
 /** Creates the provider's {@linkcode Transfers}. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { BACKUP_PREFIX, type BackupSettings } from "../../api/backups.ts";
+import { BACKUP_PREFIX, type BackupSettings, ROW_SECURITY_GUIDE } from "../../api/backups.ts";
 import { type Backup, hasData, isVerified } from "../../backups/manifest.ts";
 import { rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
@@ -72,7 +72,10 @@ function withoutSettings(ctx: Context, stored: ConditionValue): ConditionValue |
 }
 
 function yes(newest: Backup, checked: string): ConditionValue {
-  return { status: "True", reason: "BackedUp", message: `${last(newest)} ${checked}` };
+  const caveat = newest.changesOwners
+    ? ` A restore needs further steps to keep row-level security. See ${ROW_SECURITY_GUIDE}.`
+    : "";
+  return { status: "True", reason: "BackedUp", message: `${last(newest)} ${checked}${caveat}` };
 }
 
 function last(newest: Backup | undefined): string {

@@ -534,7 +534,9 @@ withLive(
   "a restore warns of an administrator's routine in only its source, or only the live database",
   async (db, _, provider) => {
     const warnings = async ({ description }: Kept) => {
-      const { details } = await provider.transfers.backupSource(description).describe(CALL);
+      const { details } = await provider.transfers.backupSource(description, { kind: "Restore" }).describe(
+        CALL,
+      );
       const request = await db.accept({ id: db.id, owner: db.owner });
       const { notices } = await provider.transfers.target(request).check(details, CALL);
       await db.end(request);

@@ -89,7 +89,11 @@ export function backingUp(server: PostgresServer, provider: PostgresProvider, li
       return backup;
     },
     async startLoad(backup: Kept, target: Target, streamer = STREAMER.download) {
-      return start(await openEnds(transfers.backupSource(backup.description), target), streamer, backup);
+      return start(
+        await openEnds(transfers.backupSource(backup.description, { kind: "Restore" }), target),
+        streamer,
+        backup,
+      );
     },
     async verify(backup: Kept, streamer?: string) {
       const ended = await db.startLoad(backup, db.trial, streamer);

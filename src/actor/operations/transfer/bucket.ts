@@ -78,7 +78,7 @@ export function openBackup(
 export function beginBackup(
   run: OperationRun,
   transfer: OpenTransfer,
-  { description: details, obstacle, prerequisites }: Prepared,
+  { description: details, obstacle, prerequisites, changesOwners }: Prepared,
   usedBytes: number,
 ): Promise<StreamerEnv> {
   const database = presentDatabase(run.stores.context());
@@ -107,6 +107,7 @@ export function beginBackup(
     },
     details,
     prerequisites,
+    changesOwners,
     obstacle: obstacle && { ...obstacle, message: oneLine(obstacle.message) },
   };
   const folder = folderOf(run, transfer);
@@ -133,7 +134,11 @@ export async function commitBackup(
     if (!hasFiles({ digests }, (name) => objects.find(({ key }) => key === `${folder}/${FILES[name]}`))) {
       throw new OperationError("rejected", "The bucket lacks a part of what the Job uploaded.");
     }
-    const { database, obstacle, prerequisites } = await readDescription(catalog, folder, signal);
+    const { database, obstacle, prerequisites, changesOwners } = await readDescription(
+      catalog,
+      folder,
+      signal,
+    );
     const isEmpty = job.message?.split("\n").includes(WAS_EMPTY);
     const emptyBefore = backupFacts(run.stores.context())?.newestScheduled?.emptyStreak ?? 0;
     const manifest: Manifest = {
@@ -142,6 +147,7 @@ export async function commitBackup(
       digests,
       obstacle,
       prerequisites,
+      changesOwners,
       ...(kind === "Backup" && { request }),
       ...(isEmpty && { emptyStreak: emptyBefore + 1 }),
     };

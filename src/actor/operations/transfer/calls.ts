@@ -15,8 +15,7 @@ import {
 } from "../../../providers/provider.ts";
 import type { Context } from "../../../resource/context.ts";
 import { ownership } from "../../../resource/model/ownership.ts";
-import { currentRequestId } from "../../../resource/model/transfer.ts";
-import { backupGivesWay } from "../../../resource/model/transfer.ts";
+import { backupGivesWay, currentRequestId, requestOf } from "../../../resource/model/transfer.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
 import { isGone, type View } from "../../../resource/view.ts";
 import { contextFor, type OperationRun } from "../../env.ts";
@@ -44,6 +43,7 @@ export function refOf(
     target,
     trial,
     recovery,
+    allowOwnerChange: currentRequestId(ctx.object) === request && requestOf(ctx.object)?.allowOwnerChange,
     givesWay: kind === "ScheduledBackup" && backupGivesWay(ctx.object),
     gone: kind === "Move" ? goneEnd(ctx.view, id, target) : undefined,
   };
@@ -88,7 +88,7 @@ export function onSource<T>(
   return client.transfer(
     ref.source.id,
     (transfers, options) =>
-      send(backup ? transfers.backupSource(backup.description) : transfers.source(ref), options),
+      send(backup ? transfers.backupSource(backup.description, ref) : transfers.source(ref), options),
     how,
   );
 }

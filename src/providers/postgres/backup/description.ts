@@ -7,6 +7,7 @@ import * as z from "zod";
 import { printable } from "../../classify.ts";
 import { ProviderError } from "../../provider.ts";
 import { OPTIONAL_EXTENSIONS } from "../dump/fidelity.ts";
+import { MAX_LIMITED_OBJECTS } from "../dump/limited_objects.ts";
 import { fitsRecord } from "../dump/settings.ts";
 import { type Blueprint, MAX_OTHER_LOGINS } from "../move/source.ts";
 import { recordSchema } from "../record.ts";
@@ -96,6 +97,7 @@ export const detailsSchema = z.object({
     publications: list(z.object({ name, all: z.boolean(), schemas: list(name) }), 100),
   }),
   privileged: list(text, 4),
+  limitedObjects: list(z.object({ name: text, owner: text }), MAX_LIMITED_OBJECTS).default([]),
   types: list(text, 3),
   users: list(text, 100),
   settings: z.object({

@@ -3,10 +3,11 @@
  *
  * @module
  */
-import type { LoadObstacle } from "../../capabilities/transfers.ts";
+import type { LoadObstacle, LoadRequest } from "../../capabilities/transfers.ts";
 import type { Source, TransferRef } from "../../provider.ts";
 import type { Description } from "../dump/description.ts";
 import { listed } from "../dump/fidelity.ts";
+import { requireSameOwners } from "../dump/limited_objects.ts";
 import { type Connection, STREAM } from "../dump/program.ts";
 import { type Blueprint, readBlueprint } from "../move/source.ts";
 import { grantRole } from "../statements.ts";
@@ -78,11 +79,12 @@ function loadByHand({ privileged }: Description): string {
 }
 
 /** Implements `Transfers.backupSource`. */
-export function backupSource(description: unknown): Source<Description, OpenedDatabase> {
+export function backupSource(description: unknown, load: LoadRequest): Source<Description, OpenedDatabase> {
   const open = () =>
     Promise.try(() => {
       const described = parseDescription(description);
       if (described.privileged.length > 0) throw cannotRestore(loadByHand(described));
+      requireSameOwners(described.limitedObjects, load, "backup");
       const details = { ...described, backup: true, connection: STREAM, restoreWarnings: [] } as const;
       return { bytes: described.contents.bytes, details };
     });

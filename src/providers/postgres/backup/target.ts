@@ -36,12 +36,16 @@ export function backupTarget(
     ...UNRECORDED,
     prepare: ({ description, connection: source, obstacle }, _, options) =>
       read(id, options, async (step) => {
-        const { contents: { encoding }, forcing, notices, loadNotices } = description;
+        const { contents: { encoding }, forcing, limitedObjects, notices, loadNotices } = description;
         const warnings = obstacle ? [`The operator cannot load this backup. ${obstacle.message}`] : [];
         return {
-          program: backupProgram({ source, encoding, forcing, givesWay }, step.server.parameters.jobImage),
+          program: backupProgram(
+            { source, encoding, forcing, limitedObjects, givesWay },
+            step.server.parameters.jobImage,
+          ),
           description,
           obstacle,
+          changesOwners: limitedObjects.length > 0 || undefined,
           prerequisites: await templateChecksum(step, description.contents),
           notices: [...warnings, ...notices, ...loadNotices],
         };

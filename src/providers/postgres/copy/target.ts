@@ -123,6 +123,7 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
     encoding,
     owner: found.owner,
     forcing: source.forcing,
+    limitedObjects: source.limitedObjects,
     skip,
     sharing,
   }, server.parameters.jobImage);

@@ -8,17 +8,20 @@ import { printable } from "../../classify.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { Session } from "../session.ts";
 import { IS_CREATED } from "../usernames.ts";
+import { READS_PASSWORDS } from "../users/import/catalogs.ts";
 import { dumped, listed, withWholeStatements } from "./fidelity.ts";
+import { LIMITED_OBJECTS } from "./limited_objects.ts";
 
-/** An ordinary member of the owner role, such as an import's old login, is no administrator. */
+/** An ordinary member of the owner role, such as an import's old login, is no administrator. Limited objects have their own notice. */
 const OBJECTS = `SELECT left(identity, 300) AS name, "isLookup" FROM (
-  SELECT tableoid, oid, proowner, concat(prosrc, prosqlbody) ~* 'pg_(authid|shadow)'
+  SELECT tableoid, oid, proowner, ${READS_PASSWORDS}
     FROM pg_proc o WHERE prosecdef AND ${dumped("pg_proc")}
   UNION ALL SELECT tableoid, oid, relowner, false FROM pg_class o WHERE relkind = 'v' AND ${
   dumped("pg_class")
 }
 ) objects (catalog, id, owner, "isLookup") JOIN pg_roles r ON r.oid = owner, pg_database, pg_identify_object(catalog, id, 0)
 WHERE datname = current_database() AND schema !~ '^pg_temp' AND NOT ${IS_CREATED("rolname")}
+  AND id NOT IN (SELECT id FROM (${LIMITED_OBJECTS}) limited)
   AND (rolsuper OR rolcreaterole OR NOT pg_has_role(owner, datdba, 'MEMBER')) ORDER BY 2 DESC, 1 LIMIT 20`;
 
 /** Returns the notice about such objects in the database that `inner` visits, if it has any. */

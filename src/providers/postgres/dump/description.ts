@@ -1,5 +1,6 @@
 /** The result of inspecting the source of a copy or a restore. @module */
 import { cannotCopy, type Contents } from "./fidelity.ts";
+import type { LimitedObject } from "./limited_objects.ts";
 import type { Forcing } from "./row_security.ts";
 import { type SourceSettings, withOwnerSchema } from "./settings.ts";
 import type { Sharing } from "./sharing.ts";
@@ -27,6 +28,8 @@ export interface Description {
   readonly loadNotices: readonly string[];
   /** The first few objects that only an administrator can create. Every transfer except a backup refuses such a source. */
   readonly privileged: readonly string[];
+  /** The first objects that would show every row after a load. A backup from before this check lists none. */
+  readonly limitedObjects: readonly LimitedObject[];
   /** Set if the source is a backup. */
   readonly backup?: true;
 }

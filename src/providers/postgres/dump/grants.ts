@@ -6,7 +6,8 @@
  */
 import { Buffer } from "node:buffer";
 
-const DATABASE_OWNER = "(SELECT datdba FROM pg_database WHERE datname = current_database())";
+/** SQL for the OID of the current database's owner. */
+export const DATABASE_OWNER = "(SELECT datdba FROM pg_database WHERE datname = current_database())";
 
 /**
  * Selects everything that can have privileges, with the parts of its `GRANT` statement. `defaults` are the

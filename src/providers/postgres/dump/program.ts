@@ -16,6 +16,7 @@ import { effectiveMode, isVerified } from "../../sql/tls.ts";
 import { identifier } from "../statements.ts";
 import { HAS_DATA } from "./fidelity.ts";
 import { encodeGrantees, LIST_GRANTS, REPEAT_GRANTS } from "./grants.ts";
+import { type LimitedObject, REQUIRE_NO_LIMITED_OBJECTS } from "./limited_objects.ts";
 import SCRIPT from "./program.sh" with { type: "text" };
 import { LIST_REVOKES, REPEAT_REVOKES } from "./revokes.ts";
 import { FORCE_AGAIN, type Forcing, REQUIRE_SAFE_BYPASS } from "./row_security.ts";
@@ -154,6 +155,8 @@ export interface CopyPlan {
   /** The role that gets the restored objects. */
   readonly owner: string;
   readonly forcing: Forcing;
+  /** If the source had none when it was inspected, the dump fails if it has any. */
+  readonly limitedObjects: readonly LimitedObject[];
   /** What is not restored besides event triggers, as `pg_restore --list` prints it between OIDs and owner. */
   readonly skip: readonly string[];
   /** Without this, the target gets no grants and no publications. */
@@ -165,7 +168,7 @@ export interface CopyPlan {
   } | undefined;
 }
 
-type DumpPlan = Pick<CopyPlan, "encoding" | "forcing" | "mayStart"> & {
+type DumpPlan = Pick<CopyPlan, "encoding" | "forcing" | "limitedObjects" | "mayStart"> & {
   readonly source: Connection;
   /** See {@linkcode watchdog}. */
   readonly givesWay?: boolean | undefined;
@@ -198,15 +201,16 @@ export function backupProgram(plan: DumpPlan, image?: string): TransferProgram {
 }
 
 function dumpVariables(
-  { source, encoding, forcing, mayStart = "", givesWay = false }: DumpPlan,
+  { source, encoding, forcing, limitedObjects, mayStart = "", givesWay = false }: DumpPlan,
 ): Record<string, string> {
+  const checks = [REQUIRE_SAFE_BYPASS, ...(limitedObjects.length === 0 ? [REQUIRE_NO_LIMITED_OBJECTS] : [])];
   return {
     ...variables("SOURCE", source),
     ENCODING: encoding,
     MAY_START: mayStart,
     AWAIT_START,
     WATCHDOG: watchdog(givesWay),
-    CHECK_SOURCE: REQUIRE_SAFE_BYPASS,
+    CHECK_SOURCE: checks.join("; "),
     LIST_KEYS: [LIST_REVOKES, LIST_GRANTS, ...(forcing === "none" ? [] : [LIST_VIEWS])].join(" UNION ALL "),
   };
 }

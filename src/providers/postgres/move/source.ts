@@ -19,6 +19,7 @@ import { groupOf, isCreated, usernameOf } from "../catalog/rows.ts";
 import { siblingPrefix, withRecreation } from "../catalog/siblings.ts";
 import type { Description } from "../dump/description.ts";
 import type { Purpose } from "../dump/fidelity.ts";
+import { requireSameOwners } from "../dump/limited_objects.ts";
 import type { Connection } from "../dump/program.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { checkSessions, requireSwappable } from "../transfer/checks.ts";
@@ -81,7 +82,7 @@ export function moveSource({ change }: Steps, transfer: TransferRef): Source<Blu
       change(
         id,
         options,
-        async (step) => sized(await describe(step, await readUnchanged(step, owner), "check")),
+        async (step) => sized(await describe(step, await readUnchanged(step, owner), transfer, "check")),
       ),
     open: (login, options) => change(id, options, async (step) => sized(await open(step, transfer, login))),
     // Each `change` has its own timeout. If the two shared one, a slow inspection of the database could make the
@@ -98,7 +99,12 @@ export function moveSource({ change }: Steps, transfer: TransferRef): Source<Blu
  * Checks that the database can move, and describes it. With `check`, an import's other writers cause no error here.
  * The result has the advice for them, so that one refusal can give the SQL for both servers.
  */
-async function describe({ server, session }: Step, found: Recorded, use?: "check"): Promise<Blueprint> {
+async function describe(
+  { server, session }: Step,
+  found: Recorded,
+  transfer: TransferRef,
+  use?: "check",
+): Promise<Blueprint> {
   if (!found.exists) throw cannotMove("The database is missing. See the resource's conditions.");
   await requireSwappable(session, found);
   if (found.database.state !== "Available") {
@@ -111,6 +117,7 @@ async function describe({ server, session }: Step, found: Recorded, use?: "check
   if (lockout === undefined) await requireQuiet(session, found, own);
   await requireNoExcess(session, found);
   const blueprint = withOwnerRole(await readBlueprint(session, found, "copy"));
+  requireSameOwners(blueprint.limitedObjects, transfer, "live database");
   if (!isImport) return blueprint;
   if (lockout !== undefined) return { ...blueprint, lockout: { ...lockout, server: server.label } };
   // The switch renames the old database, which no session may then be in.
@@ -164,7 +171,7 @@ async function open(step: Step, transfer: TransferRef, login: TemporaryLogin): P
   const found = await readUnchanged(step, transfer.owner);
   const ledger = withAttempt(found, transfer);
   const move = requireStage(ledger, transfer, "accepted");
-  const blueprint = await describe(step, found);
+  const blueprint = await describe(step, found, transfer);
   const save = saveLedger(found, { ...ledger, move: { ...move, digest: digestOf(blueprint) } });
   const expected = startSignal(transfer);
   return {
@@ -198,7 +205,7 @@ async function requireNoExcess(session: Session, found: CatalogEntry): Promise<v
 async function currentDigest(step: Step, transfer: TransferRef): Promise<string | null> {
   const found = await readUnchanged(step, transfer.owner);
   const { stage } = requireStage(requireOpen(found, transfer), transfer, "accepted", "stopped");
-  return stage === "stopped" ? null : digestOf(await describe(step, found));
+  return stage === "stopped" ? null : digestOf(await describe(step, found, transfer));
 }
 
 /**

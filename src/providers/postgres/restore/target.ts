@@ -7,9 +7,11 @@
 import type { Source, Target, TemporaryLogin, TransferOutcome, TransferRef } from "../../provider.ts";
 import { newSiblingName, siblingsOf } from "../catalog/siblings.ts";
 import { type Description, settingsFor } from "../dump/description.ts";
+import { ownerChangeNotices, readLimitedObjects, requireSameOwners } from "../dump/limited_objects.ts";
 import { copyProgram } from "../dump/program.ts";
 import { readOwnTypes } from "../dump/types.ts";
 import { ignoreTenantError } from "../errors.ts";
+import type { Session } from "../session.ts";
 import { grantConnect, HALF_DROPPED, saveRecord } from "../statements.ts";
 import {
   checkSessions,
@@ -72,7 +74,7 @@ export function undoTarget(steps: Steps, transfer: TransferRef): Target<undefine
       return {
         generation: generationOf(found.record),
         notices: [...notices, ...warnings],
-        ...changed(await liveTypes(step, found)),
+        ...changed(await listInLive(step, found, readOwnTypes)),
       };
     });
   return { ...swapping(steps, transfer), check, prepare: (source, _, options) => check(source, options) };
@@ -117,22 +119,41 @@ async function readSwappable(step: Step, transfer: TransferRef): Promise<Recorde
   return found;
 }
 
-/** Describes what the live database has, and will lack. */
-async function losses({ session }: Step, found: Recorded, source: Description): Promise<string[]> {
+/** Describes what the live database has, and will lack. Throws `rejected` if that includes row-level security. */
+async function losses(
+  step: Step,
+  transfer: TransferRef,
+  found: Recorded,
+  source: Description,
+): Promise<string[]> {
   if (!found.exists) return [WAS_DROPPED];
-  return [...await lossNotices(session, found, source), ...await settingNotices(session, found)];
+  const { session } = step;
+  // The source can have these objects without saying so, if an earlier load has already changed their owners.
+  const limited = await listInLive(step, found, readLimitedObjects);
+  requireSameOwners(limited, transfer, "live database");
+  const unlisted = limited.filter(({ name }) => !source.limitedObjects.some((each) => each.name === name));
+  return [
+    ...ownerChangeNotices(unlisted),
+    ...await lossNotices(session, found, source),
+    ...await settingNotices(session, found),
+  ];
 }
 
 function changed(types: readonly string[]): { changedTypes?: readonly string[] } {
   return types.length === 0 ? {} : { changedTypes: types };
 }
 
-async function liveTypes({ session }: Step, found: Recorded): Promise<string[]> {
+/** Returns what `list` finds in the live database, or nothing if that is missing or unreadable. */
+async function listInLive<T>(
+  { session }: Step,
+  found: Recorded,
+  list: (inner: Session) => Promise<T[]>,
+): Promise<T[]> {
   if (!found.exists) return [];
   try {
-    return await visit(session, found, readOwnTypes);
+    return await visit(session, found, list);
   } catch (error) {
-    ignoreTenantError(error); // A damaged database is a reason to undo.
+    ignoreTenantError(error); // A damaged database is a reason to restore or to undo.
     return [];
   }
 }
@@ -141,7 +162,7 @@ async function check(step: Step, transfer: TransferRef, source: Description) {
   const found = await readSwappable(step, transfer);
   requireFillable(found, source);
   const warnings = await checkSessions(step.session, found);
-  const lost = await losses(step, found, source);
+  const lost = await losses(step, transfer, found, source);
   return {
     generation: generationOf(found.record),
     notices: [...lost, ...await tryStaging(step, found, source), ...warnings],
@@ -168,7 +189,7 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   const ledger = withAttempt(found, transfer);
   await requireSwappable(session, found);
   requireFillable(found, source);
-  const lost = await losses(step, found, source);
+  const lost = await losses(step, transfer, found, source);
   const { program, notices } = await prepareStaging(step, found, ledger, login, source);
   return { program, notices: [...lost, ...notices] };
 }

@@ -21,6 +21,7 @@ import {
   privilegedObjects,
   type Purpose,
 } from "../dump/fidelity.ts";
+import { ownerChangeNotices, readLimitedObjects, requireSameOwners } from "../dump/limited_objects.ts";
 import type { CopyPlan } from "../dump/program.ts";
 import { checkRowSecurity } from "../dump/row_security.ts";
 import { readSettings } from "../dump/settings.ts";
@@ -48,7 +49,7 @@ export interface OpenedDatabase extends Description {
 /** Returns the source that reads another resource's database, or this one's data on an earlier server. */
 export function databaseSource(
   { change }: Steps,
-  { kind, source, owner }: TransferRef,
+  { kind, source, owner, allowOwnerChange }: TransferRef,
 ): Source<Description, OpenedDatabase> {
   const inspect = async ({ session, read }: Step) => {
     const entry = await read();
@@ -57,7 +58,9 @@ export function databaseSource(
     await regainRoles(session, found);
     await requireConfined(session, found);
     const noun = kind === "Copy" ? "copy" : "restored database";
-    return { found, description: await describeSource(session, found, "copy", noun) };
+    const description = await describeSource(session, found, "copy", noun);
+    requireSameOwners(description.limitedObjects, { kind, allowOwnerChange }, "source");
+    return { found, description };
   };
   return {
     describe: (options) =>
@@ -128,11 +131,14 @@ export async function describeSource(
       );
     }
     const { forcing, notices: reminders } = await checkRowSecurity(session, inner, found, purpose);
+    const limitedObjects = await readLimitedObjects(inner);
     return {
       notices,
       privileged,
+      limitedObjects,
       forcing,
       loadNotices: [
+        ...ownerChangeNotices(limitedObjects),
         ...await borrowedRightsNotices(inner),
         ...loadNotices,
         ...reminders,

@@ -83,7 +83,8 @@ export async function makeStaging(
     );
   }
   const encoding = encodingFor(source, staging);
-  return { owner: found.owner, forcing: source.forcing, encoding, skip, sharing, notices };
+  const { forcing, limitedObjects } = source;
+  return { owner: found.owner, forcing, limitedObjects, encoding, skip, sharing, notices };
 }
 
 /** Makes the empty database, from the class's template if that is of use for the source's extensions. */
