@@ -23,8 +23,10 @@ interface Access {
   readonly grantees: readonly string[];
   /** The statements that end and renew each membership that leads to one of the database's own roles. */
   readonly memberships: readonly Readonly<Record<"revoke" | "grant", string>>[];
-  /** False if the operator would grant that access again, or if other grants can depend on it. */
+  /** False if the operator would grant that access again, or if other grants, views or routines can depend on it. */
   readonly isRevocable: boolean;
+  /** Whether the owner of a view or routine depends on one of those memberships. */
+  readonly servesCode: boolean;
   /** Another database in which it has objects, grants or a session. */
   readonly elsewhere: string | null;
 }
@@ -39,9 +41,11 @@ export interface Lockout {
 /**
  * Selects the {@linkcode Access} of the logins $2 to database $1, whose own roles are $3 and `connectRoles` $4.
  * For an import ($5), the right to pass access on counts only once it was used, because its logins leave for good.
+ * $6 lists the roles as which the database's views and routines run.
  */
 const ACCESS = `SELECT rolname::text AS login, coalesce(grantees, '{}') AS grantees,
-  coalesce(memberships, '[]') AS memberships, (is_fixed OR is_delegated OR r.oid = datdba) IS NOT TRUE AS "isRevocable",
+  coalesce(memberships, '[]') AS memberships, serves_code IS TRUE AS "servesCode",
+  (is_fixed OR is_delegated OR serves_code OR r.oid = datdba) IS NOT TRUE AS "isRevocable",
   (SELECT min(o.datname::text) FROM pg_database o WHERE o.datname NOT IN ($1, 'postgres') AND o.datname !~ '${SIBLINGS}'
     AND o.oid IN (SELECT datid FROM pg_stat_activity WHERE usesysid = r.oid
       UNION SELECT CASE dbid WHEN 0 THEN objid ELSE dbid END FROM pg_shdepend WHERE refobjid = r.oid)) AS elsewhere
@@ -57,7 +61,8 @@ FROM pg_roles r, pg_database d, LATERAL (
     'revoke', format('REVOKE %s FROM %s%s', roleid::regrole, member::regrole,
       CASE WHEN options ? 'set_option' AND grantor <> 10 THEN ' GRANTED BY ' || grantor::regrole END),
     'grant', format('GRANT %s TO %s%s', roleid::regrole, member::regrole,
-      ' WITH INHERIT ' || (options ->> 'inherit_option') || ', SET ' || (options ->> 'set_option')))) AS memberships
+      ' WITH INHERIT ' || (options ->> 'inherit_option') || ', SET ' || (options ->> 'set_option')))) AS memberships,
+    bool_or(EXISTS (SELECT FROM unnest($6::oid[]) definer WHERE pg_has_role(definer, member, 'USAGE'))) AS serves_code
   FROM pg_auth_members m, to_jsonb(m) options
   WHERE pg_get_userbyid(roleid) = ANY($3) AND pg_get_userbyid(member) <> ALL($3)
     AND NOT ${IS_OPERATOR("m.member")} AND pg_has_role(r.oid, member, 'MEMBER')
@@ -65,15 +70,25 @@ FROM pg_roles r, pg_database d, LATERAL (
 ) roles
 WHERE datname = $1 AND rolname = ANY($2) ORDER BY 1`;
 
-/** Returns the advice for these `logins`, which could write. `own` lists the database's roles. */
+/** Selects the owners of `SECURITY DEFINER` routines, and of views that read more than the system catalogs. */
+const DEFINERS = `SELECT DISTINCT owner FROM (
+    SELECT proowner, pronamespace FROM pg_proc WHERE prosecdef
+    UNION SELECT relowner, relnamespace FROM pg_class c JOIN pg_rewrite r ON ev_class = c.oid
+      JOIN pg_depend ON (classid, objid) = (r.tableoid, r.oid) WHERE refobjid >= 16384 AND refobjid <> c.oid
+  ) code (owner, namespace) JOIN pg_roles r ON r.oid = owner
+  WHERE NOT rolsuper AND namespace::regnamespace::text !~ '^pg_temp'`;
+
+/** Returns the advice for these `logins`, which could write. `own` lists the database's roles, and `inner` visits it. */
 export async function lockoutOf(
   session: Session,
+  inner: Session,
   found: CatalogEntry,
   logins: readonly string[],
   own: readonly string[],
 ): Promise<Lockout> {
   const { key, name, owner, row } = found;
   const isImport = !isCreated(key);
+  const definers = await inner.query<{ owner: number }>(DEFINERS);
   // The Secret's login connects through the owner role, so that keeps its grant.
   const all = await session.query<Access>(ACCESS, [
     name,
@@ -81,14 +96,17 @@ export async function lockoutOf(
     [...own, owner],
     row.connect_roles,
     isImport,
+    definers.map((each) => each.owner),
   ]);
   const cause = `Logins that the operator cannot stop could write during the move: ${listed(logins)}.`;
   const shared = all.find(({ isRevocable, elsewhere }) => !isRevocable && elsewhere !== null);
   if (isImport && shared !== undefined) {
+    const fix = shared.servesCode
+      ? `Its views or routines need its membership, so ask an administrator to give them to ${owner}.`
+      : "Ask an administrator to give the applications there another login, and then to disable this one.";
     return {
       message:
-        `${cause} Only NOLOGIN keeps ${shared.login} out, but it also uses database ${shared.elsewhere}. ` +
-        "Ask an administrator to give the applications there another login, and then to disable this one.",
+        `${cause} Only NOLOGIN keeps ${shared.login} out, but it also uses database ${shared.elsewhere}. ${fix}`,
     };
   }
   const caveat = isImport

@@ -77,7 +77,9 @@ export async function inspectWriters(
       ...grantees.map(({ login }) => login),
       ...guests.filter(({ writesAll }) => writesAll).map((guest) => guest.name),
     ]);
-    if (writers.size > 0) return { lockout: await lockoutOf(session, found, [...writers].sort(), spared) };
+    if (writers.size > 0) {
+      return { lockout: await lockoutOf(session, inner, found, [...writers].sort(), spared) };
+    }
     if ((await inner.query("SELECT WHERE current_setting('track_counts')::boolean")).length === 0) {
       throw cannotMove(
         "The setting track_counts is off, so a write during the move would go unnoticed. " +
