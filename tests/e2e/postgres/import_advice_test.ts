@@ -1,12 +1,8 @@
 /** Runs the advice for databases that were made by hand, and checks who can do what afterward. @module */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { TAG } from "../../../src/api/constants.ts";
-import { ProviderError } from "../../../src/providers/provider.ts";
 import { eventually } from "../../support/eventually.ts";
 import { CALL } from "../../support/provider_calls.ts";
-import { fixIn } from "../support/managed.ts";
-import type { PostgresServer } from "../support/postgres.ts";
-import { runOrThrow } from "../support/process.ts";
+import { handmake } from "./handmade.ts";
 import { MAJORS, newServer, OPERATOR, providerOn, sql } from "./support.ts";
 import { hold, newTenant, outcome, PASSWORD } from "./tenants.ts";
 
@@ -19,50 +15,6 @@ const MIGRATION = `BEGIN; INSERT INTO orders DEFAULT VALUES; TABLE totals; ALTER
   ALTER TYPE mood ADD VALUE 'old'; ALTER DOMAIN amount SET DEFAULT 1; ALTER TYPE pair ADD ATTRIBUTE b int;
   ALTER TABLE parts ADD note text; ALTER SEQUENCE tickets RESTART; CREATE TABLE more ();
   CREATE OR REPLACE FUNCTION price(mood) RETURNS int RETURN 2; ROLLBACK`;
-
-type Provider = ReturnType<typeof providerOn>;
-
-/** Makes the database `name`, and a login of that name with all rights on it. */
-async function handmake(
-  server: PostgresServer,
-  provider: Provider,
-  name: string,
-  attributes = "",
-  owner = "admin",
-) {
-  const as = (user: string) => ({ user, password: PASSWORD, database: name });
-  const admin = (text: string) => sql(server, text, { database: name });
-  const addLogin = async (user: string, options = "") => {
-    await sql(server, `CREATE ROLE ${user} LOGIN PASSWORD '${PASSWORD}' ${options}`);
-    return as(user);
-  };
-  const app = await addLogin(name, attributes);
-  await sql(server, `CREATE DATABASE ${name} OWNER ${owner}`);
-  await admin(`GRANT ALL ON DATABASE ${name} TO ${name}; GRANT ALL ON SCHEMA public TO ${name}`);
-  const { id } = await provider.get(name, CALL);
-  const secret = as("");
-  async function advice(): Promise<string | undefined> {
-    try {
-      await provider.tag(id, { [TAG.uid]: name }, CALL);
-    } catch (error) {
-      if (error instanceof ProviderError) return error.message;
-      throw error;
-    }
-    secret.user = (await provider.logins.setPassword(id, { password: PASSWORD }, CALL)).access!.username;
-    return (await provider.logins.inspectImport(id, secret, CALL)).problem;
-  }
-  /** Runs the SQL as a terminal does, which goes on after an error. */
-  const paste = (message: string | undefined, database = name) =>
-    runOrThrow("psql", ["-X", server.urlOf({ database })], { stdin: `${fixIn(message).join("; ")};` });
-  /** Runs one round of advice, which must be the last, and returns its message. */
-  async function complete(): Promise<string> {
-    const message = await advice();
-    await admin(fixIn(message).join("; "));
-    assertEquals(await advice(), undefined);
-    return message!;
-  }
-  return { id, app, secret, as, admin, addLogin, advice, paste, complete };
-}
 
 for (const major of MAJORS) {
   Deno.test(`PostgreSQL ${major}: the advice for an import`, async (t) => {
@@ -124,23 +76,26 @@ for (const major of MAJORS) {
       await sql(server, "DROP TABLE of_old_session", secret);
     });
 
-    await t.step("leaves definers' routines and the administrator's tools with their owners", async () => {
+    await t.step("hands over the application's routines, and leaves tools with their owners", async () => {
       const { app, secret, admin, complete } = await make("tools", "CREATEDB");
       const definer = "CREATE OR REPLACE FUNCTION whoami() RETURNS name SECURITY DEFINER RETURN current_user";
       await sql(server, `${SCHEMA}; ${definer}; REVOKE ALL ON FUNCTION whoami FROM PUBLIC`, app);
       await admin(`CREATE TABLE hotfix (); CREATE TABLE audit (id serial); GRANT SELECT ON audit TO tools;
+        CREATE ROLE auditor; ALTER TABLE audit OWNER TO auditor;
         CREATE VIEW roles AS TABLE pg_authid; CREATE VIEW hashes AS TABLE roles; CREATE SCHEMA pooler;
-        CREATE FUNCTION pooler.lookup() RETURNS int SECURITY DEFINER RETURN 1;
+        CREATE FUNCTION pooler.lookup(name) RETURNS text SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+          RETURN (SELECT passwd FROM pg_shadow WHERE usename = $1);
         CREATE FUNCTION pooler.helper() RETURNS int RETURN 1;
         CREATE FUNCTION peek(int) RETURNS int LANGUAGE internal AS 'int4abs';
         CREATE FUNCTION on_ddl() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'`);
       const message = await complete();
       for (const name of ["public.whoami", "pooler.lookup"]) assertStringIncludes(message, name);
-      assertEquals(await sql(server, "SELECT whoami()", secret), [{ whoami: "tools" }]);
+      assertEquals(await sql(server, "SELECT whoami()", secret), [{ whoami: "edb_tools_owner" }]);
       await sql(server, `${definer}; CREATE TABLE later (id serial); TABLE audit`, app);
       await sql(server, "INSERT INTO later DEFAULT VALUES; TABLE audit; DROP TABLE hotfix", secret);
       await admin("TABLE hashes");
-      for (const text of ["DELETE FROM audit", "DROP SCHEMA pooler CASCADE"]) {
+      await sql(server, definer, secret);
+      for (const text of ["ALTER TABLE audit ADD note text", "DROP SCHEMA pooler CASCADE"]) {
         assertEquals(await outcome(server, secret, text), DENIED, text);
       }
       const kept =

@@ -20,6 +20,8 @@ interface Case {
   readonly roles?: string;
   /** What WEB runs before it writes. */
   readonly first?: string;
+  /** What the Secret's login must still be able to run after the advice. */
+  readonly query?: string;
   /** Whether PEER has a session too. */
   readonly hasPeer?: boolean;
   /** Whether the advice may keep WEB out of other databases. */
@@ -46,6 +48,17 @@ const CASES: Record<string, Case> = {
   "a member of the owner that also has its own grants": {
     grants: `GRANT OWNER TO TEAM; ${CONNECT} WEB; ${INSERT} WEB`,
     hasPeer: true,
+  },
+  "a member whose view the application reads": {
+    grants: "GRANT OWNER TO WEB; SET ROLE WEB; CREATE VIEW v AS TABLE t; GRANT SELECT ON v TO OWNER",
+    query: "TABLE v",
+    disables: true,
+  },
+  "a member whose routine the application calls": {
+    grants:
+      "GRANT OWNER TO TEAM; SET ROLE WEB; CREATE FUNCTION f() RETURNS int SECURITY DEFINER RETURN (TABLE t)",
+    query: "SELECT f()",
+    disables: true,
   },
   "a member that inherits nothing": {
     grants: `ALTER ROLE WEB NOINHERIT; GRANT OWNER TO WEB; ${CONNECT} WEB`,
@@ -135,6 +148,7 @@ for (const major of TRANSFER_MAJORS) {
         await sql(from, advisedSql(message), admin);
         assertEquals(await session.isOpen(), false);
         assertEquals(await outcome(from, { ...web, database: "postgres" }) === "ok", !disables);
+        await db.sql(each.query ?? "TABLE t");
         await move.fill();
         await move.finish();
         await sql(to, undoingSql(message, "new"), admin);

@@ -124,7 +124,9 @@ export async function lockoutOf(
 
 function advice(found: CatalogEntry, all: readonly Access[]): Required<Lockout> {
   const disabled = all.filter(({ isRevocable }) => !isRevocable).map(({ login }) => login);
-  const { revokes, grants } = changesOf(found, all.filter(({ isRevocable }) => isRevocable));
+  const { revokes } = changesOf(found, all.filter(({ isRevocable }) => isRevocable));
+  // A membership that stays for views or routines does not move, so the new server needs it too.
+  const { grants } = changesOf(found, all.filter(({ isRevocable, servesCode }) => isRevocable || servesCode));
   const alter = (option: string) => disabled.map((login) => `ALTER ROLE ${identifier(login)} ${option}`);
   // A client could reconnect if its session ended before the commit.
   const close = ["BEGIN", ...alter("NOLOGIN"), ...revokes, "COMMIT", endSessions(found, disabled)];

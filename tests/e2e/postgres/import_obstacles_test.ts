@@ -1,0 +1,181 @@
+/** The advice for an import never leads to an administrator's rights, and the guide's cures complete the import. @module */
+import { assert, assertEquals, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { blockWith } from "../../docs/support.ts";
+import { CALL } from "../../support/provider_calls.ts";
+import { backingUp } from "../backups/provider_rig.ts";
+import { handmake } from "./handmade.ts";
+import { newServer, OPERATOR, providerOn, sql, TRANSFER_MAJORS } from "./support.ts";
+import { outcome, PASSWORD } from "./tenants.ts";
+
+const ORDERS = "CREATE TABLE orders (n int); INSERT INTO orders VALUES (1)";
+const EXPLAIN = `CREATE SCHEMA monitor; GRANT USAGE ON SCHEMA monitor TO PUBLIC;
+  CREATE FUNCTION monitor.explain(text) RETURNS int SECURITY DEFINER SET search_path = pg_catalog, pg_temp RETURN 1`;
+const AUDIT = `CREATE TABLE audit_log (id serial); GRANT SELECT ON audit_log, audit_log_id_seq TO APP;
+  CREATE FUNCTION audit() RETURNS trigger SECURITY DEFINER LANGUAGE plpgsql
+    AS 'BEGIN INSERT INTO public.audit_log DEFAULT VALUES; RETURN NEW; END';
+  CREATE TRIGGER audit AFTER INSERT ON orders EXECUTE FUNCTION audit()`;
+const NOTES =
+  `CREATE TABLE notes AS SELECT generate_series(1, 3) AS n; ALTER TABLE notes ENABLE ROW LEVEL SECURITY;
+  CREATE POLICY visible ON notes USING (n = 1); GRANT ALL ON notes TO APP`;
+const COUNT = "CREATE FUNCTION total() RETURNS bigint SECURITY DEFINER RETURN (SELECT count(*) FROM orders)";
+const lookup = (path: string) =>
+  `CREATE SCHEMA pooler; CREATE FUNCTION pooler.lookup(text) RETURNS text SECURITY DEFINER ${path}
+    LANGUAGE sql AS 'SELECT passwd FROM pg_shadow WHERE usename = $1'`;
+
+/** What a superuser adds to the database of the login APP, the obstacles, and words from the guide's block that cures them. */
+const LAYOUTS: Record<string, readonly [setUp: string, obstacles: string[], cure?: string]> = {
+  "a password lookup": [lookup(""), ["pooler.lookup"], "pooler.lookup"],
+  "a lookup that a temporary view can mislead": [lookup("SET search_path = pg_catalog"), ["pooler.lookup"]],
+  "a lookup beside the superuser's tables": [`${lookup("")}; CREATE TABLE pooler.t ()`, ["pooler.lookup"]],
+  "a monitoring routine": [`${EXPLAIN}; CREATE TABLE hotfix ()`, ["monitor.explain"], "monitor.explain"],
+  "an audit log": [
+    `${AUDIT}; CREATE TABLE hotfix ()`,
+    ["public.audit,", "audit_log"],
+    "audit() OWNER TO legacy_app",
+  ],
+  "an audit log that gets a new role": [AUDIT, ["audit_log"], "legacy_auditor"],
+  "a read-only table": ["CREATE TABLE rates (); GRANT SELECT ON rates TO APP", ["public.rates"]],
+  "a materialized view": ["CREATE MATERIALIZED VIEW sizes AS SELECT relpages FROM pg_class", [
+    "public.sizes",
+  ]],
+  "a routine and only a sequence": [`${COUNT}; CREATE SEQUENCE tickets`, ["public.total"]],
+  "a routine beside forced row-level security": [
+    `${COUNT}; CREATE TABLE hotfix (); ALTER TABLE orders FORCE ROW LEVEL SECURITY`,
+    ["public.total"],
+  ],
+  "a table of a guest with CREATEROLE": [
+    "CREATE ROLE master CREATEROLE; CREATE TABLE jobs (); ALTER TABLE jobs OWNER TO master",
+    ["public.jobs"],
+  ],
+};
+
+const OWNERS = `SELECT oid, relowner FROM pg_class UNION SELECT oid, proowner FROM pg_proc
+  UNION SELECT oid, datdba FROM pg_database WHERE datname = current_database() ORDER BY 1, 2`;
+
+/** Returns a block of the guide for the database and the login with this name. */
+async function guideFor(name: string, words: string): Promise<string> {
+  return (await blockWith("docs/tasks/administrator/import.md", words)).replace(/legacy(_app)?/g, name)
+    .replace("edb_operator", `"${OPERATOR.user}"`).replaceAll("postgres", "admin").replace(
+      "change-me",
+      PASSWORD,
+    );
+}
+
+for (const major of TRANSFER_MAJORS) {
+  Deno.test(`PostgreSQL ${major}: the obstacles to an import`, async (t) => {
+    await using server = await newServer(major);
+    await using provider = providerOn(server.urlOf(OPERATOR));
+    const make = async (name: string, setUp: string, attributes = "CREATEDB", owner = name) => {
+      const db = await handmake(server, provider, name, attributes, owner);
+      await sql(server, ORDERS, db.app);
+      await db.admin(setUp.replaceAll("APP", name));
+      return {
+        ...db,
+        follow: async (words: string) => db.admin(await guideFor(name, words)),
+        warning: async () => (await provider.logins.inspectImport(db.id, db.secret, CALL)).warning,
+        backUp: () => backingUp(server, provider, { id: db.id, owner: name, login: db.secret }).backUp(),
+      };
+    };
+
+    for (const [n, [what, [setUp, obstacles, cure]]] of Object.entries(LAYOUTS).entries()) {
+      await t.step(`no owner changes while an administrator has ${what}`, async () => {
+        const db = await make(`held${n}`, setUp);
+        const before = await db.admin(OWNERS);
+        await db.paste(await db.advice());
+        assertEquals(await db.admin(OWNERS), before);
+        const message = await db.advice() ?? "";
+        assertNotMatch(message, /to run/);
+        for (const name of obstacles) assertStringIncludes(message, name);
+        assertEquals(db.secret.user, "");
+        if (cure === undefined) return;
+
+        await db.follow(cure);
+        await db.complete();
+        assertEquals(await db.warning(), undefined);
+        for (const login of [db.app, db.secret]) await sql(server, "INSERT INTO orders VALUES (2)", login);
+        await db.backUp();
+      });
+    }
+
+    await t.step("a superuser's routine changes owner with its tables, or nothing does", async () => {
+      const db = await make(
+        "migrated",
+        `CREATE TABLE log (who name); CREATE FUNCTION write() RETURNS name SECURITY DEFINER
+          LANGUAGE sql AS 'INSERT INTO log DEFAULT VALUES RETURNING who'`,
+      );
+      const before = await db.admin(OWNERS);
+      await db.paste(await db.advice(), "postgres");
+      assertEquals(await db.admin(OWNERS), before);
+      assertStringIncludes(await db.complete(), "public.write");
+      await sql(server, "ALTER TABLE log ALTER who SET DEFAULT current_user", db.secret);
+      assertEquals(await sql(server, "SELECT write()", db.secret), [{ write: "edb_migrated_owner" }]);
+    });
+
+    await t.step("an import that changes no owner completes with a warning", async () => {
+      const db = await make("audited", AUDIT, "");
+      await db.complete();
+      assertStringIncludes((await db.warning())!, "public.audit_log");
+      for (const login of [db.app, db.secret]) await sql(server, "INSERT INTO orders VALUES (2)", login);
+      assertEquals(await outcome(server, db.secret, "DELETE FROM audit_log"), "42501");
+      await db.backUp();
+
+      await db.admin("CREATE TABLE hotfix ()");
+      assertNotMatch((await db.advice())!, /to run/);
+      assertStringIncludes((await db.advice())!, "The backups wait");
+      await assertRejects(db.backUp);
+    });
+
+    await t.step(
+      "a table with row-level security is backed up once the application has another login",
+      async () => {
+        const db = await make("secured", NOTES, "");
+        await db.complete();
+        assertNotMatch((await assertRejects(db.backUp, Error)).message, /OWNER TO/);
+        await db.follow("legacy_web");
+        await db.follow("notes OWNER TO");
+        assertEquals([await db.advice(), await db.warning()], [undefined, undefined]);
+        assertEquals(await sql(server, "TABLE notes", db.as("secured_web")), [{ n: 1 }]);
+        await db.backUp();
+      },
+    );
+
+    await t.step("such a table stays hidden, and without backups, under a new role", async () => {
+      const db = await make("hidden", `${NOTES}; CREATE ROLE keeper; ALTER TABLE notes OWNER TO keeper`);
+      await db.complete();
+      for (const login of [db.app, db.secret]) {
+        assertEquals(await sql(server, "TABLE notes", login), [{ n: 1 }]);
+      }
+      await assertRejects(db.backUp, Error, "notes");
+    });
+
+    await t.step("the guide creates an owner role for a superuser's application", async () => {
+      const db = await make(
+        "rooted",
+        `DROP OWNED BY APP; CREATE TYPE mood AS ENUM (); CREATE TABLE users (id serial); CREATE SCHEMA auth;
+        CREATE FUNCTION auth.login() RETURNS name SECURITY DEFINER RETURN current_user`,
+        "",
+        "admin",
+      );
+      assertStringIncludes((await db.advice())!, "auth.login");
+      await db.follow("legacy_owner");
+      await db.complete();
+      assertEquals(await sql(server, "SELECT auth.login()", db.secret), [{ login: "rooted_owner" }]);
+      await db.backUp();
+    });
+
+    await t.step("advice from outside leads to the guide's list of obstacles", async () => {
+      const db = await make("unseen", `${COUNT}; REVOKE ALL ON DATABASE APP FROM PUBLIC`);
+      assertStringIncludes((await db.advice())!, "#remove-the-obstacles");
+      const [, query] = (await guideFor("unseen", "pg_describe_object")).split(";");
+      assertEquals(await db.admin(query!), [{ object: "function total()", owner: "admin" }]);
+    });
+
+    await t.step("the guide gives the Secret's login the old login's settings", async () => {
+      const db = await make("tuned", "SET ROLE APP; CREATE SCHEMA shop CREATE TABLE items ()");
+      await db.complete();
+      await db.follow("SET timezone");
+      await sql(server, "TABLE items", db.secret);
+      assert((await sql(server, "SHOW timezone", db.secret))[0]!.TimeZone === "Europe/Berlin");
+    });
+  });
+}
