@@ -5,7 +5,7 @@ import { CALL } from "../../support/provider_calls.ts";
 import { backingUp } from "../backups/provider_rig.ts";
 import { handmake } from "./handmade.ts";
 import { newServer, OPERATOR, providerOn, sql, TRANSFER_MAJORS } from "./support.ts";
-import { outcome, PASSWORD } from "./tenants.ts";
+import { hold, outcome, PASSWORD } from "./tenants.ts";
 
 const ORDERS = "CREATE TABLE orders (n int); INSERT INTO orders VALUES (1)";
 const EXPLAIN = `CREATE SCHEMA monitor; GRANT USAGE ON SCHEMA monitor TO PUBLIC;
@@ -33,7 +33,22 @@ const LAYOUTS: Record<string, readonly [setUp: string, obstacles: string[], cure
     ["public.audit,", "audit_log"],
     "audit() OWNER TO legacy_app",
   ],
-  "an audit log that gets a new role": [AUDIT, ["audit_log"], "legacy_auditor"],
+  "an audit log that gets a new role": [
+    `${AUDIT}; REVOKE ALL ON SCHEMA public FROM PUBLIC`,
+    ["audit_log"],
+    "legacy_auditor",
+  ],
+  "a table whose policy limits a group": [`CREATE ROLE team ROLE APP; ${NOTES.replace("APP", "team")}`, [
+    "notes",
+  ]],
+  "a table whose policy limits a member": [`CREATE ROLE web IN ROLE APP; ${NOTES.replace("APP", "web")}`, [
+    "notes",
+  ]],
+  "a table whose policy limits everyone": [NOTES.replace("APP", "PUBLIC"), ["notes"]],
+  "a lookup that also reads the application's table": [
+    lookup("SET search_path = pg_catalog, pg_temp").replace("pg_shadow", "pg_shadow, public.orders"),
+    ["pooler.lookup"],
+  ],
   "a read-only table": ["CREATE TABLE rates (); GRANT SELECT ON rates TO APP", ["public.rates"]],
   "a materialized view": ["CREATE MATERIALIZED VIEW sizes AS SELECT relpages FROM pg_class", [
     "public.sizes",
@@ -103,6 +118,11 @@ for (const major of TRANSFER_MAJORS) {
         `CREATE TABLE log (who name); CREATE FUNCTION write() RETURNS name SECURITY DEFINER
           LANGUAGE sql AS 'INSERT INTO log DEFAULT VALUES RETURNING who'`,
       );
+      await using _guest = await hold(
+        server,
+        db.app,
+        "CREATE TEMP TABLE x (); ALTER TABLE x FORCE ROW LEVEL SECURITY",
+      );
       const before = await db.admin(OWNERS);
       await db.paste(await db.advice(), "postgres");
       assertEquals(await db.admin(OWNERS), before);
@@ -152,7 +172,8 @@ for (const major of TRANSFER_MAJORS) {
       const db = await make(
         "rooted",
         `DROP OWNED BY APP; CREATE TYPE mood AS ENUM (); CREATE TABLE users (id serial); CREATE SCHEMA auth;
-        CREATE FUNCTION auth.login() RETURNS name SECURITY DEFINER RETURN current_user`,
+        CREATE FUNCTION auth.login() RETURNS name SECURITY DEFINER RETURN current_user;
+        ${lookup("SET search_path = pg_catalog, pg_temp")}; ALTER FUNCTION pooler.lookup SET SCHEMA public`,
         "",
         "admin",
       );
@@ -160,6 +181,7 @@ for (const major of TRANSFER_MAJORS) {
       await db.follow("legacy_owner");
       await db.complete();
       assertEquals(await sql(server, "SELECT auth.login()", db.secret), [{ login: "rooted_owner" }]);
+      await db.admin("SELECT lookup('rooted')");
       await db.backUp();
     });
 

@@ -60,6 +60,12 @@ const CASES: Record<string, Case> = {
     query: "SELECT f()",
     disables: true,
   },
+  "a member whose foreign key the application needs": {
+    grants: `GRANT OWNER TO WEB; CREATE SCHEMA s AUTHORIZATION OWNER; SET ROLE WEB;
+      CREATE TABLE s.tree (id int UNIQUE REFERENCES s.tree (id)); GRANT ALL ON s.tree TO OWNER`,
+    query: "INSERT INTO s.tree VALUES (1)",
+    disables: true,
+  },
   "a member that inherits nothing": {
     grants: `ALTER ROLE WEB NOINHERIT; GRANT OWNER TO WEB; ${CONNECT} WEB`,
     first: "SET ROLE OWNER;",

@@ -88,7 +88,8 @@ export async function checkRowSecurity(
       throw cannotCopy(`${cause}Ask an administrator to follow ${OBSTACLES_GUIDE}.`);
     }
     const caveat = "Unless it is a superuser, first grant it the owner role, or it loses access. ";
-    const how = "in that database, if its owner may see and change all rows";
+    const how =
+      "in that database, if its owner and the owner's views and routines may see and change all rows";
     throw cannotCopy(withWholeStatements(
       others.map((table) => `ALTER TABLE ${printable(table, 1_024)} OWNER TO ${identifier(found.owner)}`),
       (statements) => cause + caveat + askToRun(statements.join("; "), how),

@@ -70,11 +70,16 @@ FROM pg_roles r, pg_database d, LATERAL (
 ) roles
 WHERE datname = $1 AND rolname = ANY($2) ORDER BY 1`;
 
-/** Selects the owners of `SECURITY DEFINER` routines, and of views that read more than the system catalogs. */
+/**
+ * Selects the owners of `SECURITY DEFINER` routines, and of views that read more than the system catalogs. A foreign key
+ * is also checked as a table's owner, who must be able to use the table's schema.
+ */
 const DEFINERS = `SELECT DISTINCT owner FROM (
     SELECT proowner, pronamespace FROM pg_proc WHERE prosecdef
     UNION SELECT relowner, relnamespace FROM pg_class c JOIN pg_rewrite r ON ev_class = c.oid
       JOIN pg_depend ON (classid, objid) = (r.tableoid, r.oid) WHERE refobjid >= 16384 AND refobjid <> c.oid
+    UNION SELECT relowner, relnamespace FROM pg_constraint, unnest(ARRAY[conrelid, confrelid]) id JOIN pg_class c ON c.oid = id
+      WHERE contype = 'f' AND NOT has_schema_privilege('public', relnamespace, 'USAGE')
   ) code (owner, namespace) JOIN pg_roles r ON r.oid = owner
   WHERE NOT rolsuper AND namespace::regnamespace::text !~ '^pg_temp'`;
 
@@ -102,7 +107,7 @@ export async function lockoutOf(
   const shared = all.find(({ isRevocable, elsewhere }) => !isRevocable && elsewhere !== null);
   if (isImport && shared !== undefined) {
     const fix = shared.servesCode
-      ? `Its views or routines need its membership, so ask an administrator to give them to ${owner}.`
+      ? `Its views, routines or tables need its membership, so ask an administrator to give them to ${owner}.`
       : "Ask an administrator to give the applications there another login, and then to disable this one.";
     return {
       message:

@@ -47,6 +47,7 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
   const exceptions = keptIds.length > 0 ? ` AND id NOT IN (${keptIds.join(", ")})` : "";
   const handed = `SELECT * FROM objects WHERE owner IN ${among(givers)}${exceptions}`;
   const logins = givers.filter(({ isAdministrator }) => !isAdministrator);
+  const administrators = givers.filter(({ isAdministrator }) => isAdministrator);
   const steps = [
     // A sequence follows its table, and the new owner of a table needs rights on the schema.
     `SELECT format('ALTER %s %s OWNER TO %s', kind, identity, ${target}),
@@ -68,7 +69,7 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
   const definers = objectsIn(givers.flatMap(({ movable }) => movable).filter(({ isDefiner }) => isDefiner));
   return {
     // A new owner of the database could run its code through the objects that an administrator still has.
-    needsQueries: givers.some(({ isAdministrator }) => isAdministrator),
+    needsQueries: administrators.length > 0,
     sentences: [
       `The Secret's login cannot alter the objects of ${named(givers)}. ` +
       `The loop gives their schemas, tables, ` +
@@ -77,7 +78,12 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
       definers.length > 0 &&
       `These SECURITY DEFINER routines then run with only the rights of ${owner}: ${named(definers)}.`,
       givers.some((role) => role.hasPolicies) &&
-      "The Secret's login then bypasses row-level security that is not forced, unlike an entry of spec.users.",
+      `${owner} and its members, including the Secret's login, then bypass row-level security that is not forced. ` +
+        "A ReadWrite or ReadOnly user does not. Forced policies also limit the views that change owner.",
+      administrators.length > 0 &&
+      `Stop using the tables as ${
+        named(administrators)
+      } soon, because the Secret's login can add triggers to them.`,
       logins.length > 0 && `${owner} also gets what ${named(logins)} may do with the other objects.`,
       hasDefaults && `Whoever gets access to their new objects also gets it to those of ${owner}.`,
     ],

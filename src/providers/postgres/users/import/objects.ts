@@ -36,6 +36,13 @@ const LIMITING_TABLES = `SELECT id
     WHEN owner IN ${ADMINISTRATORS} THEN secured OR NOT has_table_privilege(member, id, 'UPDATE')
     ELSE secured AND NOT pg_has_role(owner, member, 'USAGE') END`;
 
+/** Selects the tables whose policies limit the application through a grant to `PUBLIC`, to its group or to its member. */
+const INDIRECTLY_LIMITING_TABLES = `SELECT id FROM tables, aclexplode(nullif(acl, '{}')), application, db
+  WHERE secured AND grantee NOT IN (owner, datdba) AND member NOT IN ${ADMINISTRATORS} AND grantee NOT IN ${ADMINISTRATORS}
+    AND (grantee = 0 OR pg_has_role(member, grantee, 'USAGE') OR pg_has_role(grantee, member, 'USAGE'))
+    AND NOT pg_has_role(member, owner, 'USAGE')
+    AND (owner IN ${ADMINISTRATORS} OR NOT pg_has_role(owner, member, 'USAGE'))`;
+
 /** Selects what each view reads. That comes from its stored query, because `pg_depend` omits the system catalogs. */
 const VIEW_SOURCES = `SELECT ev_class AS reader, source[1]::oid
   FROM pg_rewrite, regexp_matches(ev_action, ':relid ([1-9][0-9]*)', 'g') source
@@ -43,6 +50,7 @@ const VIEW_SOURCES = `SELECT ev_class AS reader, source[1]::oid
 
 /** Selects the limiting tables, foreign tables, views of system catalogs and guests' views, and the views that read any of them. */
 const KEPT_RELATIONS = `WITH RECURSIVE sources AS (${VIEW_SOURCES}), found (id) AS (${LIMITING_TABLES}
+    UNION ${INDIRECTLY_LIMITING_TABLES}
     UNION SELECT id FROM objects WHERE type = 'foreign table'
     UNION SELECT reader FROM sources WHERE source < 16384
     UNION SELECT id FROM objects WHERE type ~ 'view' AND owner NOT IN (TABLE application)
@@ -53,12 +61,17 @@ const KEPT_RELATIONS = `WITH RECURSIVE sources AS (${VIEW_SOURCES}), found (id) 
 const TOOLS = `SELECT pronamespace FROM pg_proc WHERE prosecdef AND proowner IN ${ADMINISTRATORS}
   EXCEPT SELECT relnamespace FROM pg_class JOIN tables ON id = oid`;
 
+/** SQL that is true if the code of the routine `p` names a schema in which a tenant could replace an object. */
+const NAMES_OTHER_SCHEMA = `EXISTS (SELECT FROM pg_namespace WHERE nspname !~ '^pg_'
+  AND strpos(lower(replace(concat(prosrc, pg_get_function_sqlbody(p.oid)), '"', '')), lower(nspname) || '.') > 0)`;
+
 /**
  * Selects the routines with which a pooler looks up a user's password. Unless `pg_temp` comes last in a `search_path`,
  * a temporary view can take the place of a system catalog.
  */
-const LOOKUPS = `SELECT oid, proconfig @> '{"search_path=pg_catalog, pg_temp"}' AS is_safe FROM pg_proc
-  WHERE prosecdef AND proowner IN ${ADMINISTRATORS} AND pronargs > 0 AND ${READS_PASSWORDS}`;
+const LOOKUPS =
+  `SELECT oid, proconfig @> '{"search_path=pg_catalog, pg_temp"}' AND NOT ${NAMES_OTHER_SCHEMA} AS is_safe
+  FROM pg_proc p WHERE prosecdef AND proowner IN ${ADMINISTRATORS} AND pronargs > 0 AND ${READS_PASSWORDS}`;
 
 /** Selects the routines of event triggers, in untrusted languages, and of tools. */
 const KEPT_ROUTINES = `SELECT p.oid FROM pg_proc p JOIN pg_language l ON l.oid = prolang

@@ -17,7 +17,9 @@ export function heldByObstacles({ obstacles, isReadable }: Survey, secret: "wait
     : "The Secret does not wait for that. The backups wait, because the owner cannot read every row.";
   return {
     sentences: [
-      `These objects run code with an administrator's rights: ${named(objectsIn(obstacles))}.`,
+      `An administrator owns these objects, and any code that they call runs with its rights: ${
+        named(objectsIn(obstacles))
+      }.`,
       "The import must change owners, which could give those rights to the Secret's login.",
       `First ask an administrator to follow ${OBSTACLES_GUIDE}.`,
       secret === "waits" ? "The Secret and the backups wait until then." : backups,
@@ -31,7 +33,7 @@ export function obstacleWarning({ obstacles, isReadable }: Survey): string | und
   const backups = isReadable ? "" : "The backups wait, because the owner cannot read every row. ";
   return "The Secret's login can gain an administrator's rights, as the database's owner could before the import. " +
     `Ask an administrator to follow ${OBSTACLES_GUIDE}. ${backups}` +
-    `These objects run code with such rights: ${named(objectsIn(obstacles))}.`;
+    `An administrator owns these objects, through which code can run: ${named(objectsIn(obstacles))}.`;
 }
 
 /** The caveat for advice that is given without a survey. */

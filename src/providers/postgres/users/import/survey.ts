@@ -31,7 +31,7 @@ SELECT quote_ident(datname) AS database, quote_ident($1) AS operator, datdba::re
   current_setting('server_version_num')::int / 10000 AS major,
   has_database_privilege('public', oid, 'CONNECT') AS "isOpen",
   datdba IN ${ADMINISTRATORS} AS "belongsToAdministrator",
-  EXISTS (SELECT FROM pg_class WHERE relforcerowsecurity) AS "forcesRowSecurity",
+  EXISTS (SELECT FROM pg_class WHERE relforcerowsecurity AND relpersistence <> 't') AS "forcesRowSecurity",
   NOT EXISTS (${HIDDEN}) AS "isReadable"
 FROM db`;
 
