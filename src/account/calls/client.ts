@@ -4,7 +4,6 @@
  *
  * @module
  */
-import type { ImportFindings } from "../../providers/capabilities/logins.ts";
 import { TAG } from "../../api/constants.ts";
 import { type Clock, LONG_AGO, NEVER } from "../../util/clock.ts";
 import type { Metrics } from "../../telemetry/metrics.ts";
@@ -20,6 +19,7 @@ import {
   type DeleteRequest,
   type DisableRequest,
   type Handover,
+  type ImportFindings,
   type LockRequest,
   type LoginCredentials,
   type PasswordRequest,

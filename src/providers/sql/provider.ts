@@ -7,7 +7,6 @@
  *
  * @module
  */
-import type { ImportFindings } from "../capabilities/logins.ts";
 import { chosenNames } from "../../api/users.ts";
 import { type CallVerb, printable } from "../classify.ts";
 import type * as api from "../provider.ts";
@@ -48,7 +47,7 @@ export interface SqlEngine<S extends SqlServer> extends Pick<api.ProviderInfo, "
   readonly lock: Operation<S, Database, api.LockRequest>;
   readonly purge: Operation<S, void, api.PurgeRequest>;
   readonly testLogin: Operation<S, string | undefined, api.LoginCredentials>;
-  readonly inspectImport: Operation<S, ImportFindings, api.LoginCredentials>;
+  readonly inspectImport: Operation<S, api.ImportFindings, api.LoginCredentials>;
 }
 
 /** A provider that holds connections until it is closed. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ImportFindings } from "../../providers/capabilities/logins.ts";
+import type { ImportFindings } from "../../providers/provider.ts";
 import { isOlderVersion } from "../../api/resource_version.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
 import type { ObservedSecret, OwnSecret } from "../model/connection_secret.ts";

@@ -4,8 +4,7 @@
  *
  * @module
  */
-import type { ImportFindings } from "../../../capabilities/logins.ts";
-import type { LoginCredentials } from "../../../provider.ts";
+import type { ImportFindings, LoginCredentials } from "../../../provider.ts";
 import type { Call } from "../../../sql/call.ts";
 import type { DatabaseId } from "../../../sql/names.ts";
 import { asTenantError } from "../../errors.ts";
