@@ -20,6 +20,7 @@ const MOVE = "tests/e2e/move/move_test.ts";
 const WRITERS = "tests/e2e/transfers/move_writers_test.ts";
 const MOVE_STEPS = "tests/e2e/transfers/move_test.ts";
 const ROW_SECURITY = "tests/e2e/transfers/row_security_test.ts";
+const BACKUPS = "tests/e2e/backups/postgres_test.ts";
 const PLANS = "tests/simulation/transfers_test.ts";
 const BACKUP_PLANS = "tests/simulation/backups_test.ts";
 const DISASTERS = "tests/simulation/disasters_test.ts";
@@ -1283,5 +1284,65 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/providers/postgres/recovery/refill.ts",
     edit: ["await createGroups(session, found, source.sharing);", ""],
     test: [SAME_SERVER, "a backup"],
+  },
+  "a load accepts a stream that was not authenticated": {
+    file: "src/providers/postgres/dump/stream.sh",
+    edit: ['[ -e "$STREAM_DIR/complete" ] ||', "true ||"],
+    test: [BACKUPS, "loads only a complete stream"],
+  },
+  "a dump that failed is marked complete": {
+    file: "src/providers/postgres/dump/stream.sh",
+    edit: ["dump >&4 && cat keys", "dump >&4; cat keys"],
+    test: [BACKUPS, "fails halfway"],
+  },
+  "a load ignores that the source's code let someone in": {
+    file: "src/providers/postgres/dump/program.sh",
+    edit: ["[ $analyzed -le 1 ] && is_sealed &&", "[ $analyzed -le 1 ] &&"],
+    test: ["tests/e2e/transfers/copy_test.ts", "keeps no way into the copy"],
+  },
+  "a load does not repeat what was revoked from PUBLIC": {
+    file: "src/providers/postgres/dump/program.ts",
+    edit: ["[REPEAT_GRANTS, REPEAT_REVOKES,", "[REPEAT_GRANTS,"],
+    test: ["tests/e2e/transfers/copy_test.ts", "keeps revokes from PUBLIC"],
+  },
+  "a backup with only large objects counts as empty": {
+    file: "src/providers/postgres/dump/fidelity.ts",
+    edit: [" OR EXISTS (SELECT FROM pg_largeobject_metadata)", ""],
+    test: [BACKUPS, "is empty only if"],
+  },
+  "a backup that needs an administrator counts as loadable": {
+    file: "src/providers/postgres/backup/source.ts",
+    edit: ["description.privileged.length > 0", "false"],
+    test: [BACKUPS, "only an administrator can create"],
+  },
+  "a move ignores a session that has outlived its access": {
+    file: "src/providers/postgres/move/writers.ts",
+    edit: ["OR NOT (rolcanlogin AND has_database_privilege(r.oid, datid, 'CONNECT'))", ""],
+    test: [WRITERS, "one statement lets"],
+  },
+  "the plugin restores without a confirmation": {
+    file: "src/plugin/commands/restore.ts",
+    edit: ['!await confirm("Restore?")', '!await confirm("Restore?") && false'],
+    test: ["tests/e2e/plugin/cancel_test.ts", "Ctrl-C"],
+  },
+  "the plugin overwrites another person's request": {
+    file: "src/plugin/cluster/kubectl.ts",
+    edit: ['{ op: "test", path, value: annotations[key] },', ""],
+    test: ["tests/e2e/plugin/plugin_test.ts", "kubectl edb"],
+  },
+  "the plugin removes a server that has data": {
+    file: "src/plugin/admin/remove.ts",
+    edit: ["lost ? secret.stored :", "true ? secret.stored :"],
+    test: ["tests/e2e/plugin/servers_test.ts", "manages the servers"],
+  },
+  "the chart lets tenants write the status": {
+    file: "deploy/helm/externaldatabase-operator/templates/access.yaml",
+    edit: ["resources: [externaldatabases]", "resources: [externaldatabases, externaldatabases/status]"],
+    test: ["tests/e2e/deploy/security_test.ts", "default Helm installation"],
+  },
+  "the chart lets the operator read the Jobs' Secrets": {
+    file: "deploy/helm/externaldatabase-operator/templates/jobs.yaml",
+    edit: ["verbs: [create]", "verbs: [create, get]"],
+    test: ["tests/e2e/deploy/permissions_test.ts", "exactly the expected"],
   },
 };

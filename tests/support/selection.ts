@@ -9,10 +9,10 @@ import { BUGS } from "../long/bugs.ts";
 const TESTS = new URL("../", import.meta.url);
 
 /**
- * Imports a file below `tests/`, and registers only the tests that `isSelected` accepts. Returns the names of all its tests.
+ * Imports a file below `tests/`, and registers only the tests that `isSelected` accepts.
  * Throws if a planted bug names a test in the file that is not registered.
  */
-export async function importTests(file: string, isSelected: (name: string) => boolean): Promise<string[]> {
+export async function importTests(file: string, isSelected: (name: string) => boolean): Promise<void> {
   const register = Deno.test;
   const names: string[] = [];
   const filtering = new Proxy(register, {
@@ -34,7 +34,6 @@ export async function importTests(file: string, isSelected: (name: string) => bo
       throw new Error(`A planted bug needs the test "${filter}" in ${file}, which is missing or left out`);
     }
   }
-  return names;
 }
 
 /** Returns the parts of test names with which planted bugs refer to a test file below `tests/`. */

@@ -515,6 +515,13 @@ withLive("a template with another locale is known to stop a load", async (db, se
   }
 });
 
+withLive("what only an administrator can create is backed up, and its load is refused", async (db) => {
+  await db.admin("CREATE FOREIGN DATA WRAPPER far");
+  const backup = await db.backUp();
+  assertEquals(backup.obstacle?.needsAdministrator, true);
+  assertMatch((await failure(db.verify(backup))).message, /\bfar\b/);
+});
+
 withLive(
   "a database that was created again by hand says so until a restore",
   async (db, server, provider) => {

@@ -221,6 +221,20 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
     await assertCanceled("Restore");
   });
 
+  await step("nothing starts without a yes, and no drain without a cordon", async () => {
+    const before = await historyOf(app);
+    const drain = `kubectl edb drain shared 127.0.0.1:${from.port} --version=18 --yes`;
+    assertEquals((await app.shell(drain)).code, 1);
+    await rig.configure(from);
+    for (const [command, answer] of [[RESTORE, "n"], [MOVE, ""], [drain, "not yet"]] as const) {
+      const { code, stderr } = await app.shell(`echo ${answer} | ${command.replace(" --yes", "")}`);
+      assertEquals([code, stderr.includes("[y/N]")], [1, true], stderr);
+    }
+    await rig.configure();
+    assertEquals(await historyOf(app), before);
+    await app.assertOn(from);
+  });
+
   await step("it is too late for a restore that has completed, and the advised undo works", async () => {
     {
       await using _held = await hold(from);

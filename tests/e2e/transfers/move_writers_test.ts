@@ -175,6 +175,27 @@ for (const major of TRANSFER_MAJORS) {
       await move.source().describe(CALL);
     });
 
+    await t.step("despite a session that has outlived its login's access", async () => {
+      await using stack = new AsyncDisposableStack();
+      const { db, fill, move, web, refusal } = await setUp(stack, from, to);
+      await db.admin(fill("GRANT OWNER TO WEB"));
+      await using session = await hold(from, web, fill("SET ROLE OWNER"));
+      await db.admin(fill("REVOKE OWNER FROM WEB"));
+      await sql(from, advisedSql(await refusal()));
+      assertEquals(await session.isOpen(), false);
+      await move.source().describe(CALL);
+    });
+
+    await t.step("despite a server that counts no writes, or a reader that may truncate", async () => {
+      await using stack = new AsyncDisposableStack();
+      const { db, fill, move, refusal } = await setUp(stack, from, to);
+      await db.admin(fill("ALTER DATABASE DB SET track_counts = off"));
+      await sql(from, advisedSql(await refusal()));
+      await db.sql(fill("GRANT TRUNCATE ON t TO READERS"));
+      await db.sql(/REVOKE .*;/.exec(await refusal())![0]);
+      await move.source().describe(CALL);
+    });
+
     await t.step(
       "or, for more logins than a message holds, a few that can be undone on the old server",
       async () => {
