@@ -21,6 +21,8 @@ const WRITERS = "tests/e2e/transfers/move_writers_test.ts";
 const MOVE_STEPS = "tests/e2e/transfers/move_test.ts";
 const ROW_SECURITY = "tests/e2e/transfers/row_security_test.ts";
 const BACKUPS = "tests/e2e/backups/postgres_test.ts";
+const OBSTACLES = "tests/e2e/postgres/import_obstacles_test.ts";
+const LIMITED_OBJECTS = "tests/e2e/transfers/limited_objects_test.ts";
 const PLANS = "tests/simulation/transfers_test.ts";
 const BACKUP_PLANS = "tests/simulation/backups_test.ts";
 const DISASTERS = "tests/simulation/disasters_test.ts";
@@ -1344,5 +1346,40 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "deploy/helm/externaldatabase-operator/templates/jobs.yaml",
     edit: ["verbs: [create]", "verbs: [create, get]"],
     test: ["tests/e2e/deploy/permissions_test.ts", "exactly the expected"],
+  },
+  "an import's database changes owner despite an obstacle": {
+    file: "src/providers/postgres/users/import/owner_role.ts",
+    edit: ["survey.obstacles.length > 0", "false"],
+    test: [OBSTACLES, "the obstacles"],
+  },
+  "an import's objects change owner despite an obstacle": {
+    file: "src/providers/postgres/users/import/handover.ts",
+    edit: ["survey.obstacles.length > 0", "false"],
+    test: [OBSTACLES, "the obstacles"],
+  },
+  "a copy changes the owner of a view that a policy limits": {
+    file: "src/providers/postgres/transfer/source.ts",
+    edit: ["requireSameOwners(description.limitedObjects", "requireSameOwners([]"],
+    test: [LIMITED_OBJECTS, "changes owners"],
+  },
+  "a restore ignores the live database's limited views": {
+    file: "src/providers/postgres/restore/target.ts",
+    edit: ["requireSameOwners(limited", "requireSameOwners([]"],
+    test: [LIMITED_OBJECTS, "changes owners"],
+  },
+  "a move changes the owner of a view that a policy limits": {
+    file: "src/providers/postgres/move/source.ts",
+    edit: ["requireSameOwners(blueprint.limitedObjects", "requireSameOwners([]"],
+    test: ["tests/e2e/recovery/access_test.ts", "intended access"],
+  },
+  "a recovery changes the owner of a view that a policy limits": {
+    file: "src/providers/postgres/backup/source.ts",
+    edit: ["requireSameOwners(described.limitedObjects", "requireSameOwners([]"],
+    test: ["tests/e2e/recovery/access_test.ts", "intended access"],
+  },
+  "the SQL before a move breaks a member's view": {
+    file: "src/providers/postgres/move/lockout.ts",
+    edit: [" OR serves_code OR", " OR"],
+    test: [WRITERS, "one statement lets"],
   },
 };
