@@ -23,9 +23,8 @@ export const FULL_ONLY: Readonly<Record<string, "all" | readonly string[]>> = {
   "docs/gitops_test.ts": "all",
   "docs/guides_test.ts": "all",
 
-  // The gate drains a server in drain/whole_server_test.ts, and tests/scenarios/copies/ interrupts each step of a move.
+  // The gate has the other drains, and tests/scenarios/copies/ interrupts each step of a move.
   "drain/drain_test.ts": [
-    "kubectl edb drain",
     "a drain loses no row if the operator is killed at each step",
     "a move that is requested before the operator's first poll waits for it",
     "a move goes on if the spec is edited while the new server is prepared",
