@@ -1,6 +1,7 @@
 /** Follows both guides to backups, with real servers. The developer has only the role `edit`. @module */
 import { dirname } from "node:path";
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { blockWith } from "../../docs/support.ts";
 import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { shellEnv } from "../../docs/run.ts";
@@ -106,6 +107,9 @@ Deno.test("the guides to backups work", async (t) => {
       URI: await reader.secret("spare-connection"),
     });
     await reader.assertHasRow("spare");
+    // The guide to row-level security finds the owners this way.
+    const listing = (await blockWith(SET_UP, "pg_restore")).replace("pg_restore", "pg_restore --list");
+    assertMatch(await reader.run(`FOLDER=${FOLDER} URI=unused; ${listing}`), /TABLE public orders db_/);
     await reader.assertLeftNoSecret(bucket.secret.AWS_SECRET_ACCESS_KEY);
   });
 

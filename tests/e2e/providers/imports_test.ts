@@ -41,6 +41,9 @@ for (const major of [14, 18] as const) {
     await cluster.reconcile("legacy");
     assertEquals((await cluster.get("legacy"))!.status!.conditions, conditions);
 
+    // The superuser's read-only table is an obstacle.
+    await admin("CREATE ROLE auditor; ALTER TABLE audit OWNER TO auditor");
+    await cluster.reconcile("legacy");
     await fix();
     await cluster.ready("legacy");
     await query(
