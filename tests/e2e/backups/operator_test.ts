@@ -20,8 +20,8 @@ const STALLED = /stalled-clients\/psql --dbname/;
 const STREAMER = /^\S*deno run .*externaldatabase-streamer-/;
 const OPERATOR = /^\S*deno run .* start --kubeconfig/;
 
-/** Its dump does not load, because the index needs a search path. */
-const SEARCH = `CREATE EXTENSION unaccent;
+/** Its dump does not load, because the index needs a search path, and a name exists twice. */
+const SEARCH = `CREATE EXTENSION unaccent; CREATE SCHEMA archive; CREATE TABLE archive.people ();
   CREATE FUNCTION plain(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT unaccent($1)';
   CREATE TABLE people (name text); CREATE INDEX ON people (plain(name)); INSERT INTO people VALUES ('Zoë')`;
 
@@ -34,7 +34,7 @@ async function newApplication({ rig, bucket, app, ns, ...w }: World) {
   await rig.restart(() => w.backdate(backupsIn(status)![0]!.id, HOUR));
 
   const message = messageOf(await ns.reaches("new", "BackedUp", "False/TrialFailed"), "BackedUp");
-  await app.query(/ALTER FUNCTION .*;/.exec(message)![0].replace("name", "plain"), secret);
+  await app.query(/ALTER FUNCTION .*;/.exec(message)![0], secret);
   await w.edb(/"kubectl edb (.*?)"/.exec(message)![1]!);
   const backups = backupsIn((await ns.reaches("new", "BackedUp", "True/BackedUp")).status);
   assertEquals(backups!.map(({ empty, trial, verifiedAt }) => [empty, trial, verifiedAt !== undefined]), [

@@ -217,11 +217,12 @@ withLive("hundreds of tables keep their users' privileges", async (db) => {
 withLive("a trial finds a dump that cannot be loaded, and gives the cure", async (db) => {
   await db.sql(
     `CREATE FUNCTION ok() RETURNS boolean LANGUAGE plpgsql AS 'BEGIN PERFORM FROM t; RETURN true; END';
-    CREATE TABLE checked (n int CHECK (ok())); INSERT INTO checked VALUES (1)`,
+    CREATE TABLE checked (n int CHECK (ok())); INSERT INTO checked VALUES (1);
+    CREATE SCHEMA archive; CREATE TABLE archive.t ()`,
   );
   const { code, message } = await db.verify(await db.backUp());
   assertEquals(code, BAD_DATA, message);
-  await db.sql(advice(message).replace("name", "ok"));
+  await db.sql(advice(message));
   assertEquals((await db.verify(await db.backUp())).code, 0);
 }, TRANSFER_MAJORS);
 

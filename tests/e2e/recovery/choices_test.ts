@@ -29,11 +29,11 @@ const GRANTS = {
   unwanted: "GRANT DELETE ON orders TO",
 };
 
-/** A common schema whose dump does not load, because the function relies on the search path. Only before version 17 can the index come last. */
-const SEARCH = `CREATE EXTENSION unaccent;
-  CREATE FUNCTION plain(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT $1';
-  CREATE TABLE people AS SELECT 'Zoë' AS name; CREATE INDEX ON people (plain(name));
-  CREATE OR REPLACE FUNCTION plain(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT unaccent($1)'`;
+/** Its dump does not load, because the function relies on the search path, and a name exists twice. */
+const SEARCH = `CREATE EXTENSION unaccent; CREATE SCHEMA archive; CREATE TABLE archive.people ();
+  CREATE FUNCTION plain(text) RETURNS text LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN unaccent($1); END';
+  CREATE TABLE people (name text, plain text GENERATED ALWAYS AS (plain(name)) STORED);
+  INSERT INTO people VALUES ('Zoë')`;
 
 Deno.test("on a bad day", async (t) => {
   await using stack = new AsyncDisposableStack();
@@ -140,7 +140,7 @@ Deno.test("on a bad day", async (t) => {
     );
     await reader.run(`kubectl config set-context --current --namespace=${ns.name}`);
     await reader.follow("docs/tasks/administrator/recover.md", "If a backup does not load");
-    assertEquals(await site.query("orders/reader", "SELECT plain(name) FROM people"), [{ plain: "Zoe" }]);
+    assertEquals(await site.query("orders/reader", "SELECT plain FROM people"), [{ plain: "Zoe" }]);
     await site.edb("recover shared --yes");
   });
 });

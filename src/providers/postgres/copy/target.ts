@@ -14,7 +14,7 @@ import type { CatalogEntry } from "../catalog/entry.ts";
 import { force } from "../users/access.ts";
 import { admitRoles } from "../connect_roles.ts";
 import { dropLogin, resetAccess, revokeGrants } from "../dump/access.ts";
-import { type Description, encodingFor, settingsFor } from "../dump/description.ts";
+import { type Description, encodingFor, searchPathFor, settingsFor } from "../dump/description.ts";
 import { cannotCopy, compare, contentsOf, wantsTemplate } from "../dump/fidelity.ts";
 import { copyProgram } from "../dump/program.ts";
 import { setSettings, trySettings } from "../dump/settings.ts";
@@ -121,6 +121,7 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
     source: source.connection,
     target: await admit(step, found, owner, login, opened),
     encoding,
+    searchPath: searchPathFor(source, found.owner),
     owner: found.owner,
     forcing: source.forcing,
     limitedObjects: source.limitedObjects,

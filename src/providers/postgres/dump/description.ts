@@ -2,7 +2,7 @@
 import { cannotCopy, type Contents } from "./fidelity.ts";
 import type { LimitedObject } from "./limited_objects.ts";
 import type { Forcing } from "./row_security.ts";
-import { type SourceSettings, withOwnerSchema } from "./settings.ts";
+import { DEFAULT_SEARCH_PATH, type SourceSettings, withOwnerSchema } from "./settings.ts";
 import type { Sharing } from "./sharing.ts";
 
 /** The options of CREATE DATABASE that give a database's encoding and locale. */
@@ -37,6 +37,12 @@ export interface Description {
 /** Returns the source's settings for a target with this owner role. */
 export function settingsFor({ settings, contents, owner }: Description, targetOwner: string): SourceSettings {
   return contents.hasOwnerSchema && owner !== targetOwner ? withOwnerSchema(settings, owner) : settings;
+}
+
+/** Returns the `search_path` of the source's owner, for a target with this owner role. */
+export function searchPathFor(source: Description, targetOwner: string): string {
+  const { owner, database } = settingsFor(source, targetOwner).wanted;
+  return owner.search_path ?? database.search_path ?? DEFAULT_SEARCH_PATH;
 }
 
 /** Returns the encoding in which a target needs the dump. Throws `rejected` if a backup has another. */

@@ -62,33 +62,53 @@ dump() {
   ended pg_dump $? && inspect
 }
 
+# A single transaction would lock every table and index, and could fill the lock table that all tenants share.
+restore_wanted() {
+  pg_restore --dbname="$LINK_OPTIONS" --no-password --role="$OWNER" --use-list=wanted --no-owner --no-acl --no-tablespaces \
+    ${SCHEMA_ONLY:+--schema-only} --exit-on-error "$@"
+  ended pg_restore $?
+}
+
+# Runs a psql script in the target. Further arguments are for psql.
+run_in_target() { printf '%s\n' "$1" | sql TARGET -v ON_ERROR_STOP=1 -v owner="$OWNER" "${@:2}"; }
+
+# See function_paths.ts.
+set_paths() {
+  pg_restore --list --section=post-data < start > late_entries &&
+    run_in_target "$SET_PATHS" -v source_path="$SEARCH_PATH" -v dump_encoding="$ENCODING" > pathless
+}
+reset_paths() { [ ! -s pathless ] || run_in_target "$RESET_PATHS"; }
+# The first function in an error's CONTEXT is the one that used the missing name.
+advise_path() {
+  frame=$(sed -n '/^CONTEXT: /,$p' restore.log | grep -aE '^(CONTEXT: +)?(compilation of )?(SQL|PL/pgSQL) function ' | head -n 1)
+  [ -z "$frame" ] || PGCLIENTENCODING=$ENCODING run_in_target "$ADVISE_PATH" -v frame="$frame"
+}
+
 restore() {
   use TARGET
   # Read the table of contents from the start of the stream. tee saves each block before it passes it on.
   tee /dev/fd/3 3>&1 > start 2> /dev/null | pg_restore --list > contents
   ended pg_restore "${PIPESTATUS[1]}" && ! lacks_compression && grep -avE "$SKIP" contents > wanted || return
-  # A single transaction would lock every table and index, and could fill the lock table that all tenants share.
-  pg_restore --dbname="$LINK_OPTIONS" --no-password --role="$OWNER" --use-list=wanted --no-owner --no-acl --no-tablespaces \
-    ${SCHEMA_ONLY:+--schema-only} --exit-on-error < <(cat start - 2> /dev/null)
-  ended pg_restore $?
+  if [ "$MODE" = load ]; then
+    restore_wanted --section=pre-data < start && set_paths &&
+      restore_wanted --section=data --section=post-data < <(cat start - 2> /dev/null)
+  else
+    restore_wanted < <(cat start - 2> /dev/null)
+  fi
 }
 
 # The source's code can let someone in by changing the login's password or the database's privileges. It can undo
 # neither unnoticed: it does not know the password, and each change gives the database's row a new xmin.
 seal() { sql TARGET -c 'SELECT xmin FROM pg_database WHERE datname = current_database()'; }
 is_sealed() { [ "$(seal 2> seal.log)" = "$before" ]; }
-finish() {
-  # shellcheck disable=SC2016 # The backquotes are for psql.
-  printf '%s\n' '\set keys `cat keys`' "$FINISH_TARGET" |
-    sql TARGET -v ON_ERROR_STOP=1 -v owner="$OWNER" -v grantees="$GRANTEES"
-}
 complete_target() {
-  finish 2> restore.log || return
+  run_in_target "$FINISH_TARGET" -v grantees="$GRANTEES" 2> restore.log || return
   # Autovacuum makes up for a failed ANALYZE. After a lost connection, the source's code could still be running.
   [ -z "$ANALYZE" ] || sql TARGET -c 'SET statement_timeout = 60000' -c "$ANALYZE" 2> restore.log
   analyzed=$?
   grep -a '^ERROR' restore.log >&2
   [ $analyzed = 0 ] || printf '\n%s\n' "$UNANALYZED" >> outcome
+  if [ $analyzed -le 1 ]; then reset_paths 2> restore.log || return; fi
   [ $analyzed -le 1 ] && is_sealed && return
   [ $analyzed -gt 1 ] && lost_connection && return 1
   echo "ERROR: The access to the new database changed or was lost during the restore." \
@@ -107,9 +127,9 @@ esac && { cat outcome > "$RESULT_FILE"; : > succeeded; exit 0; }
 # A failed dump also fails the restore, so its error comes first. DETAIL and CONTEXT can quote rows.
 cause=$(grep -ahE '^(ERROR|FATAL|psql|pg_dump: (error|detail: Error)|pg_restore: error)' \
   signal.log watchdog.log dump.log restore.log 2> /dev/null | grep -av 'output file: Broken pipe' | head -n 2 | cut -c 1-400)
-if grep -aq '^pg_restore: error.* does not exist' restore.log && grep -aq '^CONTEXT: .* function ' restore.log; then
-  cause="$cause. A function that uses a name without its schema needs its own search_path when a dump is loaded."
-  cause="$cause In the source, run this with that function's name: ALTER FUNCTION name SET search_path FROM CURRENT;"
+if grep -aq '^pg_restore: error.* does not exist' restore.log; then
+  advice=$(advise_path)
+  cause="$cause${advice:+. $advice}"
 fi
 code=1
 if gave_way; then

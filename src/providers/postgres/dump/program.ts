@@ -15,6 +15,7 @@ import type { LoginCredentials, TransferProgram } from "../../provider.ts";
 import { effectiveMode, isVerified } from "../../sql/tls.ts";
 import { identifier } from "../statements.ts";
 import { HAS_DATA } from "./fidelity.ts";
+import { ADVISE_PATH, RESET_PATHS, SET_PATHS } from "./function_paths.ts";
 import { encodeGrantees, LIST_GRANTS, REPEAT_GRANTS } from "./grants.ts";
 import { type LimitedObject, REQUIRE_NO_LIMITED_OBJECTS } from "./limited_objects.ts";
 import SCRIPT from "./program.sh" with { type: "text" };
@@ -152,6 +153,8 @@ export interface CopyPlan {
   readonly mayStart?: string | undefined;
   /** The encoding of the dump. */
   readonly encoding: string;
+  /** The `search_path` that the source gave its owner. Only the load of a backup uses it. */
+  readonly searchPath: string;
   /** The role that gets the restored objects. */
   readonly owner: string;
   readonly forcing: Forcing;
@@ -180,7 +183,7 @@ const COMMAND = ["bash", "-c", STREAM_FUNCTIONS + SCRIPT];
 export function copyProgram(plan: CopyPlan, image?: string): TransferProgram {
   const { source, target: { major } } = plan;
   const input: Record<string, string> = source === STREAM
-    ? { MODE: "load" }
+    ? { MODE: "load", ENCODING: plan.encoding, SEARCH_PATH: plan.searchPath, SET_PATHS, RESET_PATHS }
     : { MODE: "copy", ...dumpVariables({ ...plan, source }) };
   return { major, image, command: COMMAND, env: { ...input, ...loadVariables(plan), LINK_OPTIONS } };
 }
@@ -227,7 +230,7 @@ function loadVariables(plan: CopyPlan): Record<string, string> {
     entry.replace(/[\r\n]/g, " ").replace(/[$()*+.?[\\^{|]/g, "\\$&")
   );
   const skip = [`^[0-9]+; [0-9]+ [0-9]+ ((COMMENT - )?(${kinds}) |(${entries.join("|")}) [^ ]*$)`];
-  const finish = [REPEAT_GRANTS, REPEAT_REVOKES, `${FORCE_AGAIN};`];
+  const finish = ["\\set keys `cat keys`", REPEAT_GRANTS, REPEAT_REVOKES, `${FORCE_AGAIN};`];
   if (plan.trial === "Schema") {
     // A view can compute rows even if no table has any.
     skip.push(REFRESH_ENTRIES);
@@ -245,6 +248,7 @@ function loadVariables(plan: CopyPlan): Record<string, string> {
     SCHEMA_ONLY: plan.trial === "Schema" ? "true" : "",
     ANALYZE: plan.trial ? "" : "ANALYZE VERBOSE", // Its messages keep the connection busy.
     UNANALYZED,
+    ADVISE_PATH,
   };
 }
 

@@ -13,6 +13,9 @@ import { applySettings, settingsOf, type TenantSettings } from "../server/tenant
 /** The settings of a database, and those of its owner in it. */
 export type CopySettings = Readonly<Record<"database" | "owner", TenantSettings>>;
 
+/** PostgreSQL's default. */
+export const DEFAULT_SEARCH_PATH = '"$user", public';
+
 const NONE: CopySettings = { database: {}, owner: {} };
 /** The most characters of JSON that the settings may add to a record, which every poll reads. */
 const MAX_LENGTH = 16_384;
@@ -56,7 +59,7 @@ export function withOwnerSchema({ wanted, names }: SourceSettings, schema: strin
     const path = settings.search_path?.replace('"$user"', (user) => `${user}, ${identifier(schema)}`);
     return path === undefined ? settings : { ...settings, search_path: path };
   };
-  const database = extend({ search_path: '"$user", public', ...wanted.database });
+  const database = extend({ search_path: DEFAULT_SEARCH_PATH, ...wanted.database });
   return {
     wanted: { database, owner: extend(wanted.owner) },
     names: [...new Set([...names, "search_path"])],

@@ -8,7 +8,7 @@ import type { CatalogEntry } from "../catalog/entry.ts";
 import { siblingsOf } from "../catalog/siblings.ts";
 import type { Step } from "./step.ts";
 import { dropLogin } from "../dump/access.ts";
-import { type Description, encodingFor, type LocaleOptions } from "../dump/description.ts";
+import { type Description, encodingFor, type LocaleOptions, searchPathFor } from "../dump/description.ts";
 import { compare, type Contents, contentsOf, missingExtensions, wantsTemplate } from "../dump/fidelity.ts";
 import type { CopyPlan } from "../dump/program.ts";
 import { planSharing } from "../dump/sharing.ts";
@@ -83,8 +83,9 @@ export async function makeStaging(
     );
   }
   const encoding = encodingFor(source, staging);
+  const searchPath = searchPathFor(source, found.owner);
   const { forcing, limitedObjects } = source;
-  return { owner: found.owner, forcing, limitedObjects, encoding, skip, sharing, notices };
+  return { owner: found.owner, forcing, limitedObjects, encoding, searchPath, skip, sharing, notices };
 }
 
 /** Makes the empty database, from the class's template if that is of use for the source's extensions. */

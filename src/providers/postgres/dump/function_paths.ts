@@ -1,0 +1,130 @@
+/**
+ * Gives a backup's functions a temporary `search_path` while the backup is loaded.
+ *
+ * `pg_restore` empties the path, so a function that omits a schema fails in a check, a generated column, an index or a
+ * materialized view. After a loss, nobody can repair the source. But the load computes those values again, and no dump
+ * says which path the application had. So the functions get a path only if every path that works gives the same result.
+ *
+ * The scripts are for psql, which runs them in the target with only the owner's rights.
+ *
+ * @module
+ */
+import { dumped } from "./fidelity.ts";
+
+const HAS_PATH = "EXISTS (SELECT FROM unnest(o.proconfig) setting WHERE setting ^@ 'search_path=')";
+
+/** The database's own functions that a load can call. Triggers are created after the rows. */
+const FUNCTIONS = `pg_proc o JOIN pg_language l ON l.oid = prolang
+  WHERE lanname IN ('sql', 'plpgsql') AND ${dumped("pg_proc")} AND pg_has_role(proowner, 'USAGE')
+  AND prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype)`;
+
+/**
+ * A materialized view or a function that relies on a primary key is created after the rows. Until then, it is only a
+ * line of `pg_restore --list`, which ends with the schema, the name and the owner.
+ */
+const LATE_NAMES = `SELECT CASE entry[1] WHEN '1255' THEN 'function' ELSE 'relation' END,
+    substr(entry[2], length(nspname) + 2), n.oid
+  FROM regexp_matches(current_setting('load.late_entries'),
+    '^[0-9]+; (1255|1259) [0-9]+ (?:MATERIALIZED VIEW|VIEW|FUNCTION|PROCEDURE) (.*)', 'gn') entry
+  JOIN pg_namespace n ON entry[2] ^@ (nspname || ' ')`;
+
+/**
+ * Selects everything that is looked up in the path. It has only the first word of each name, because that of
+ * {@linkcode LATE_NAMES} has no clear end.
+ *
+ * Most extensions reuse built-in names for their own types. The arguments tell those overloads apart, except as
+ * {@linkcode AMBIGUITIES} describes.
+ */
+const NAMES = `(SELECT kind, substring(name FROM '^[^ (]*') AS name, nspname, is_overload FROM (
+  SELECT 'function', proname::text, pronamespace,
+    oid >= 16384 AND NOT (${dumped("pg_proc")}) AND (pronargs = 0 OR 16384 <= ANY(proargtypes)) FROM pg_proc o
+  UNION ALL SELECT 'operator', oprname, oprnamespace, oid >= 16384 AND NOT (${
+  dumped("pg_operator")
+}) FROM pg_operator o
+  UNION ALL SELECT 'relation', relname, relnamespace, false FROM pg_class WHERE relkind NOT IN ('i', 'I')
+  UNION ALL SELECT 'relation', typname, typnamespace, false FROM pg_type
+  UNION ALL SELECT 'function', typname, typnamespace, false FROM pg_type WHERE typtype = 'd' -- name(value) is a cast.
+  UNION ALL SELECT 'collation', collname, collnamespace, false FROM pg_collation
+  UNION ALL SELECT 'configuration', cfgname, cfgnamespace, false FROM pg_ts_config
+  UNION ALL SELECT 'dictionary', dictname, dictnamespace, false FROM pg_ts_dict
+  UNION ALL SELECT *, false FROM (${LATE_NAMES}) late
+) objects (kind, name, schema, is_overload) JOIN pg_namespace n ON n.oid = schema
+WHERE nspname !~ '^(pg_toast|pg_temp|information_schema$)') names`;
+
+/** Matches code whose result can depend on the path even if every name is unique. */
+const READS_PATH = String
+  .raw`current_schema|(current_setting\W+|show\s+)search_path|to_reg|_is_visible|undefined_`;
+
+/** If one of these queries returns a row, two paths can give different results. */
+const AMBIGUITIES = [
+  // A name exists in two schemas.
+  `SELECT FROM ${NAMES} GROUP BY kind, name HAVING count(DISTINCT nspname) > 1
+    AND bool_or(NOT is_overload AND nspname <> 'pg_catalog')`,
+  // A path can lack the schema of a type such as citext, whose values are then compared as text without an error.
+  `SELECT FROM pg_cast JOIN pg_type t ON t.oid = castsource JOIN pg_namespace n ON n.oid = typnamespace
+  WHERE castcontext = 'i' AND castsource >= 16384 AND casttarget < 16384 AND nspname <> 'pg_catalog' AND (
+    nspname <> ALL(:'usual_schemas') OR EXISTS (SELECT FROM ${FUNCTIONS}
+      AND (prosrc ~* 'search_path' OR ${HAS_PATH} AND strpos(proconfig::text, nspname) = 0)))`,
+  // A function looks at the path, and the database may use more than one.
+  `SELECT FROM ${FUNCTIONS} AND NOT ${HAS_PATH} AND prosrc ~* '${READS_PATH}' AND (
+    :'other_schemas' <> '{}' OR EXISTS (SELECT FROM ${FUNCTIONS} AND (prosrc ~* 'search_path' OR ${HAS_PATH})))`,
+];
+
+/** The validator cannot check the names in a polymorphic function, so this looks for them in its text. */
+const IS_POLYMORPHIC_WITH_BARE_NAME = String.raw`
+  EXISTS (SELECT FROM pg_type t WHERE t.oid = ANY(proargtypes) AND typtype = 'p')
+  AND EXISTS (SELECT FROM regexp_matches(prosrc, '(?<!\."?)\m\w+', 'g') word
+    WHERE lower(word[1]) IN (SELECT lower(name) FROM ${NAMES} WHERE nspname <> 'pg_catalog'))`;
+
+/** A function with a path is not inlined, which can make a load ten times slower. So a valid SQL function gets none. */
+const UNLESS_VALID = "BEGIN PERFORM fmgr_sql_validator(%s); EXCEPTION WHEN OTHERS THEN EXECUTE %L; END";
+
+const IS_AMBIGUOUS = AMBIGUITIES.map((query) => `EXISTS (${query})`).join(" OR ");
+
+/**
+ * Sets the paths after the dump's first section, each in its own transaction, and prints the OIDs of the functions
+ * that had none. It needs the variables `owner`, `source_path` and `dump_encoding`, and the file `late_entries`.
+ */
+export const SET_PATHS =
+  `SET ROLE :"owner"; SET check_function_bodies = on; SET standard_conforming_strings = on;
+SET client_encoding = :'dump_encoding';
+\\set late_entries \`cat late_entries\`
+SET load.late_entries = :'late_entries';
+SET client_encoding = UTF8;
+SELECT set_config('search_path', :'source_path', false) \\gset
+RESET client_encoding;
+SELECT pg_catalog.current_schemas(false) AS usual_schemas \\gset
+RESET search_path;
+SELECT array(SELECT DISTINCT nspname FROM ${NAMES}
+  WHERE nspname <> 'pg_catalog' AND nspname <> ALL(:'usual_schemas')) AS other_schemas \\gset
+SELECT ${IS_AMBIGUOUS} AS is_ambiguous \\gset
+\\if :is_ambiguous
+\\else
+  SELECT o.oid FROM ${FUNCTIONS} AND NOT ${HAS_PATH};
+  SELECT coalesce(string_agg(quote_ident(schema), ', '), '') AS path
+  FROM unnest(:'usual_schemas'::name[] || :'other_schemas'::name[]) schema \\gset
+  SELECT CASE WHEN lanname = 'plpgsql' OR ${IS_POLYMORPHIC_WITH_BARE_NAME} THEN statement
+    ELSE format('DO %L', format('${UNLESS_VALID}', oid, statement)) END
+  FROM (SELECT o.*, lanname, format('ALTER ROUTINE %s SET search_path = %s', o.oid::regprocedure, :'path') AS statement
+    FROM ${FUNCTIONS} AND NOT ${HAS_PATH}) functions \\gexec
+\\endif`;
+
+/** Undoes {@linkcode SET_PATHS}, whose output must be in the file `pathless`. It needs the variable `owner`. */
+export const RESET_PATHS = `SET ROLE :"owner";
+\\set pathless \`cat pathless\`
+SELECT format('ALTER ROUTINE %s RESET search_path', oid::regprocedure) FROM pg_proc o
+WHERE oid = ANY(string_to_array(:'pathless', E'\\n')::oid[]) AND ${HAS_PATH} \\gexec`;
+
+/**
+ * Prints the advice for the function in the variable `frame`, which is a line of an error's CONTEXT. The names come
+ * from the catalog, so they are quoted and contain no row. PostgreSQL names an SQL function without its schema and
+ * arguments, so several can match.
+ */
+export const ADVISE_PATH = `SELECT format('The function %I needs its own search_path. ', proname) || CASE
+  WHEN count(DISTINCT pronamespace) = 1 AND count(*) <= 3 THEN
+    'If all its callers use the same path, run this with that path in the source: ' ||
+    string_agg(format('ALTER FUNCTION %s SET search_path FROM CURRENT;', o.oid::regprocedure), ' ')
+  ELSE 'Several functions have that name. In the source, give each its path with ALTER FUNCTION.' END
+FROM ${FUNCTIONS} AND prokind = 'f' AND NOT ${HAS_PATH} AND (strpos(:'frame', format('function "%s" ', proname)) > 0
+  OR strpos(:'frame', format('function %s ', o.oid::regprocedure)) > 0)
+GROUP BY proname LIMIT 1;`;
