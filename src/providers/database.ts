@@ -56,6 +56,8 @@ export type MoveStage = "accepted" | "stopped" | "switched" | "retired";
 export interface TransferRecord {
   /** Starts at 0. Each accepted request raises it, whatever its outcome. */
   readonly generation: number;
+  /** The generation of the last commit before `last` was accepted, or 0. An older operator did not record it. */
+  readonly earlierCommit?: number | undefined;
   /** The last request that was accepted. `attempt` is the last one that was begun, or 0. */
   readonly last?: {
     readonly request: string;
@@ -337,3 +339,11 @@ export interface Handover {
 
 /** A database after a change of its tags. `otherLogins` is set if the change gave it to another tenant. */
 export type Tagged = Database & Partial<Pick<DatabaseLock, "otherLogins">>;
+
+/** Returns the generation of the last request that changed the data, or 0. If that is unknown, any request may have. */
+export function committedGeneration(
+  transfers: Pick<TransferRecord, "generation" | "earlierCommit" | "last"> | undefined,
+): number {
+  const { generation = 0, earlierCommit = generation, last } = transfers ?? {};
+  return last?.outcome === "committed" ? generation : earlierCommit;
+}

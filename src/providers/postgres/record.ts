@@ -72,6 +72,8 @@ export const recordSchema = z.looseObject({
   }).optional(),
   transfers: z.looseObject({
     generation: z.int().min(0),
+    /** The generation of the last commit before `last` was accepted. */
+    earlierCommit: z.int().min(0).optional(),
     last: z.looseObject({
       request: z.string(),
       outcome: z.enum(["open", "committed", "aborted"]),

@@ -7,6 +7,7 @@ import type { BackupSettings } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
 import { timeInBackupId } from "../../backups/layout.ts";
 import { isVerified } from "../../backups/manifest.ts";
+import { committedGeneration } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { LONG_AGO, NEVER, NOW } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
@@ -32,8 +33,10 @@ export function backupDueAt(
   const dataTime = Date.parse(last.dataTime);
   // After a migration away and back, the other cluster has later backups than this one.
   const hasMigrated = last.database.tags[TAG.lostBy] !== database.tags[TAG.lostBy];
-  // Each request for a restore or a move raises the generation, and the backups may then lack the live data.
-  if (hasMigrated || last.database.generation !== (database.transfers?.generation ?? 0)) {
+  // A failed or canceled restore must not count: its backup would have the damage, and become `backup/latest`.
+  const isReplaced = last.database.generation < committedGeneration(database.transfers);
+  const isRolledBack = last.database.generation > (database.transfers?.generation ?? 0);
+  if (hasMigrated || isReplaced || isRolledBack) {
     // While the clock is behind that backup, no other would become the newest, and they would never stop.
     return dataTime > wallNow ? fromWallTime(ctx, dataTime) : NOW;
   }

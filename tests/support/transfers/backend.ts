@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { committedGeneration } from "../../../src/providers/database.ts";
 import { TAG } from "../../../src/api/constants.ts";
 import type {
   CallOptions,
@@ -131,6 +132,7 @@ export function accept(
     completedMoves: stored.ledger?.completedMoves,
     recreatedAt: stored.ledger?.recreatedAt,
     generation: generation + 1,
+    earlierCommit: committedGeneration(stored.ledger),
     last: { request, outcome: "open", attempt: 0 },
     move: kind === "Move" ? { to: target, stage: "accepted" } : undefined,
   };

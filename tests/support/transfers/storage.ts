@@ -33,6 +33,7 @@ export interface Data {
 /** The one request that a record holds. */
 export interface Ledger {
   generation: number;
+  earlierCommit?: number | undefined;
   last: NonNullable<TransferRecord["last"]>;
   /** The staging database that can still be committed. */
   staging?: Data | undefined;
@@ -201,10 +202,11 @@ export class Storage {
       };
     }
     if (ledger === undefined && staging === undefined) return database;
-    const { generation = 0, last, move, completedMoves, recreatedAt } = ledger ?? {};
+    const { generation = 0, earlierCommit, last, move, completedMoves, recreatedAt } = ledger ?? {};
     const left = leftOf(stored);
     const transfers: TransferRecord = {
       generation,
+      ...(earlierCommit !== undefined && { earlierCommit }),
       last,
       hasStaging: staging && true,
       move: move && { to: move.to, stage: move.stage, address: move.switched?.address },

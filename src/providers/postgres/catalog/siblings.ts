@@ -91,7 +91,8 @@ export function withRecreation({ row, record }: Family): DatabaseRecord["transfe
 
 /** Describes a database's transfers. */
 export function transferRecordOf(family: Family): TransferRecord {
-  const { generation = 0, last, staging, move, completedMoves, recreatedAt } = withRecreation(family) ?? {};
+  const { generation = 0, earlierCommit, last, staging, move, completedMoves, recreatedAt } =
+    withRecreation(family) ?? {};
   const left = leftDataOf(family);
   const { key, name, owner_can_log_in } = family.row;
   // The owner of an import may keep its login. A move closes that database by renaming it.
@@ -99,6 +100,7 @@ export function transferRecordOf(family: Family): TransferRecord {
   const hasStaging = staging !== undefined || siblingsOf(family.row, "staging").length > 0;
   return {
     generation,
+    ...(earlierCommit !== undefined && { earlierCommit }),
     ...(last && { last }),
     ...(hasStaging && { hasStaging: true }),
     ...(move && { move: { to: move.to, stage: move.stage, ...(move.address && { address: move.address }) } }),

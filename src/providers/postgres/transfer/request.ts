@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
+import { committedGeneration } from "../../database.ts";
 import type { TransferOutcome, TransferRef } from "../../provider.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { saveRecord } from "../statements.ts";
@@ -66,8 +67,16 @@ export async function accept(step: Step, transfer: TransferRef, generation: numb
   requireInService(found);
   const last = { request: transfer.request, outcome: "open", attempt: 0 } as const;
   const move = transfer.kind === "Move" ? { to: transfer.target, stage: "accepted" } as const : undefined;
+  const earlierCommit = committedGeneration(transfers);
   await step.session.mutate(
-    saveLedger(found, { ...transfers, generation: generation + 1, last, staging: undefined, move }),
+    saveLedger(found, {
+      ...transfers,
+      generation: generation + 1,
+      earlierCommit,
+      last,
+      staging: undefined,
+      move,
+    }),
   );
   return last;
 }

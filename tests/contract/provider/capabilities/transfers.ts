@@ -1,6 +1,7 @@
 /** The contract of `Transfers`. It keeps the simulation's fake faithful to the PostgreSQL provider. */
 import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../../src/api/constants.ts";
+import { committedGeneration } from "../../../../src/providers/database.ts";
 import type { TransferKind } from "../../../../src/api/transfer.ts";
 import {
   type CreateRequest,
@@ -151,6 +152,19 @@ export function transfersContract(name: string, setUp: () => Promise<TransferSub
         assertEquals((await to.accept(generation + 1, CALL)).outcome, "open");
       });
     }
+
+    await t.step("aborted requests neither count as a commit nor hide one", async () => {
+      const { ref, generation, ends, fill } = await begin(subject, "Restore");
+      const committed = async () => committedGeneration((await provider.get(ref.target, CALL)).transfers);
+      assertEquals(await committed(), 0);
+      await (await fill(1)).to.commit(WINDOW_SECONDS, CALL);
+      for (const n of [1, 2]) {
+        const { to } = ends(0, { request: `later-${n}` });
+        await to.accept(generation + n, CALL);
+        await to.abort(false, CALL);
+        assertEquals(await committed(), generation + 1);
+      }
+    });
 
     await t.step("an undo brings back the replaced data, which is not purged within its window", async () => {
       const { ref: { target: id, owner }, ends, fill } = await begin(subject, "Restore");
