@@ -58,7 +58,7 @@ export function expiryOf(
 ): Expiry {
   const ownIn = (each: SeriesContents) => each.backups.filter((backup) => scope.includes(backup.database));
   const expired = (backups: Backup[], keepsLast: boolean, ended: SeriesContents[] = []) =>
-    [...expiryTimes(backups, { now, settings, database, keepsLast, ended })]
+    [...expiryTimes(backups, { now, settings, database, keepsLast, ended, hasBackupsElsewhere })]
       .filter(([, at]) => at <= now)
       .map(([backup]) => backup);
   const ended = series.filter((each) => each.ended !== undefined && scope.includes(each.ended));
@@ -68,8 +68,7 @@ export function expiryOf(
   ];
   if (database === undefined) {
     return {
-      // A database with backups in another cluster's folder may be older than it looks here, so it is no preview.
-      backups: expired(ended.flatMap(ownIn), false, hasBackupsElsewhere ? [] : ended),
+      backups: expired(ended.flatMap(ownIn), false, ended),
       leftovers: ended.flatMap(({ incomplete }) => incomplete),
       markers: markers.filter(({ series }) =>
         !hasBackupsElsewhere && series.lastBackupAt === undefined && series.incomplete.length === 0

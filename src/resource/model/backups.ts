@@ -20,7 +20,7 @@ import { CLOCK_SKEW_MS } from "../../backups/timeline.ts";
 import { lastRecovery } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
-import { monthlyBackups, type MonthlyRetention } from "./monthly_backups.ts";
+import { monthlyBackups, type MonthlyRetention, wasShortLived } from "./monthly_backups.ts";
 import { specOf } from "./spec.ts";
 import { tenancyOf, type Tenant, wasUndeletedFrom } from "./tenancy.ts";
 
@@ -92,11 +92,20 @@ export function expiryTimes(
   const surplus = requested.filter((each) => !kept.has(each)).slice(room);
   const unreplaced = new Set(keepsLast ? keptUntilTrial(sorted, retention) : []);
   const monthly = monthlyBackups(backups, retention);
+  const final = finalBackup(sorted, retention);
   return new Map(sorted.map((backup) => {
     if (kept.has(backup) || unreplaced.has(backup)) return [backup, NEVER];
+    if (backup === final) return [backup, Date.parse(backup.dataTime) + keepMs];
     const lifeMs = monthly.has(backup) ? keepMs : monthlyAfterMs;
     return [backup, surplus.includes(backup) ? LONG_AGO : Date.parse(backup.dataTime) + lifeMs];
   }));
+}
+
+/** Returns the backup with the last data of a purged database, unless that was a preview. It stays for all of `keep`. */
+function finalBackup(sorted: readonly Backup[], retention: Retention): Backup | undefined {
+  const isPurged = retention.database === undefined && retention.ended.length > 0;
+  if (!isPurged || wasShortLived(retention)) return undefined;
+  return sorted.find(hasData);
 }
 
 /** Returns the backups for which no newer one can stand in. `sorted` has the newest first. */

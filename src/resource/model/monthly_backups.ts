@@ -26,6 +26,8 @@ export interface MonthlyRetention {
   readonly keepsLast: boolean;
   /** If the database was purged, its series that have an end marker. */
   readonly ended: readonly SeriesContents[];
+  /** Whether another cluster's folder may have backups of the database, which can be older. */
+  readonly hasBackupsElsewhere?: boolean;
 }
 
 /** A later trial or backup can still replace a `provisional` choice. */
@@ -67,7 +69,8 @@ function monthAndOwner({ dataTime, cluster, database: { tags } }: Backup): strin
 }
 
 /** Returns whether the database was purged soon after its first backup, as a preview is. */
-function wasShortLived({ now, settings, ended }: MonthlyRetention): boolean {
+export function wasShortLived({ now, settings, ended, hasBackupsElsewhere }: MonthlyRetention): boolean {
+  if (hasBackupsElsewhere) return false;
   const [oldest] = ended.flatMap(({ backups, unreadable }) => [
     ...backups.map(({ dataTime }) => dataTime),
     ...unreadable.map(({ id }) => timeInBackupId(id)),

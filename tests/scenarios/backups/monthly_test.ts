@@ -90,10 +90,11 @@ longTest("430 eventful days leave the right backup of each month", () =>
 
     await purge(rig);
     await rig.skip(15 * DAY);
-    assertEquals(dates(rig), expected);
+    const last = "2027-03-07";
+    assertEquals(dates(rig), [...expected, last]);
     await skipTo(rig, "2028-03-01");
-    assertEquals(dates(rig), expected.slice(-1));
-    await skipTo(rig, "2028-03-05");
+    assertEquals(dates(rig), [expected.at(-1), last]);
+    await skipTo(rig, "2028-03-08");
     assertEquals(rig.bucket.objects.size, 0);
   }));
 
@@ -118,6 +119,18 @@ backupTest(
     assertEquals(rig.bucket.objects.size, 0);
   },
 );
+
+backupTest("a deleted database's last backup is promised for a year, and restores", YEAR, async (rig) => {
+  await rig.backedUp();
+  for (const date of ["2025-12-02", "2025-12-16", "2025-12-17"]) await skipTo(rig, date);
+  const last = rig.stored().at(-1)!;
+  await purge(rig);
+  await skipTo(rig, "2026-01-01");
+  await rig.backedUp();
+  assertEquals(backupsIn(rig.status())!.find(({ id }) => id === last)?.expiresAt?.slice(0, 10), "2026-12-17");
+  await skipTo(rig, "2026-12-16");
+  assertEquals(await rig.ask({ kind: "Restore", point: `backup/${last}` }), "Complete");
+});
 
 backupTest("without a verified backup, a month keeps the first that failed no trial", YEAR, async (rig) => {
   rig.jobs.fate = () => ["unloadable", 0];
