@@ -25,6 +25,11 @@ export function annotationOf({ metadata }: ExternalDatabase): string | undefined
   return metadata.annotations?.[ANNOTATION.transfer];
 }
 
+/** Returns the request in the annotation. This command must have written it, or the operator must have accepted it. */
+export function requestIn(database: ExternalDatabase): TransferRequest {
+  return JSON.parse(annotationOf(database)!);
+}
+
 /** What the status says about a request. */
 export type Answer = TransferStatus | HistoryEntry;
 
@@ -42,10 +47,8 @@ export function isBusy({ status }: ExternalDatabase): boolean {
 export function acceptedIntent(database: ExternalDatabase): TransferIntent | undefined {
   const annotation = annotationOf(database) ?? "";
   if (requestIdOf(annotation) !== database.status?.transfer?.request) return undefined;
-  // The operator has validated it.
-  const request: TransferRequest = JSON.parse(annotation);
   const { uid: _uid, providerId: _id, generation: _generation, time: _time, allowOwnerChange: _, ...intent } =
-    request;
+    requestIn(database);
   return intent;
 }
 

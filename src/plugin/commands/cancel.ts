@@ -18,8 +18,10 @@ import {
   isClosedByMove,
   nounOf,
   outageOf,
+  requestIn,
 } from "../cluster/transfer_status.ts";
 import { progressOf } from "../transfer/progress.ts";
+import { howToRetry } from "../transfer/retry.ts";
 
 /** Throws if the transfer has committed, is a copy, or cannot be ended now. */
 export async function cancel(invocation: Invocation): Promise<void> {
@@ -34,7 +36,11 @@ export async function cancel(invocation: Invocation): Promise<void> {
   const database = annotation === undefined ? before : await annotate(invocation, before, null);
   // Only the status at the moment of the withdrawal shows whether the operator had accepted the request.
   const current = database.status?.transfer;
-  if (isOpen(current)) return await awaitEnd(invocation, database, current.request);
+  if (isOpen(current)) {
+    await awaitEnd(invocation, database, current.request);
+    if (requestIdOf(annotation ?? "") === current.request) print(howToRetry(invocation, requestIn(before)));
+    return;
+  }
   if (annotation === undefined) return print(nothingToCancel(database));
   const answer = answerTo(requestIdOf(annotation), database);
   if (answer === undefined) {
@@ -42,6 +48,7 @@ export async function cancel(invocation: Invocation): Promise<void> {
   }
   requireUncommitted(invocation, answer);
   print(nothingToCancel(database));
+  if (answer.phase === "Failed") print(howToRetry(invocation, requestIn(before)));
 }
 
 /** A copy can wait for its source before it has a transfer, and on RDS it never has one. */
@@ -67,6 +74,7 @@ async function awaitEnd(invocation: Invocation, withdrawn: ExternalDatabase, req
   const ended = await reach(invocation, withdrawn, {
     advice,
     despite: "any",
+    isUnanswered: (each) => !isEnding(answerTo(request, each)!) && outageOf(each) === undefined,
     remaining(each) {
       const answer = answerTo(request, each);
       if (answer === undefined) throw new Error(`The status no longer shows the transfer. ${advice}`);
@@ -84,6 +92,10 @@ async function awaitEnd(invocation: Invocation, withdrawn: ExternalDatabase, req
   if (problem !== undefined) print(`Its data is unchanged, but it is not ready. ${problem}`);
   else if (kind === "Move") print(`It is open at ${ended.status?.endpoint}, with the same Secrets.`);
   else print("Its data is unchanged.");
+}
+
+function isEnding(answer: Answer): boolean {
+  return !isOpen(answer) || answer.phase === "Aborting" || answer.phase === "CleaningUp";
 }
 
 function requireUncommitted(invocation: Invocation, transfer: Answer): void {

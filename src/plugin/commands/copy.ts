@@ -85,6 +85,7 @@ async function awaitCopy(
       const isRunning = isOpen(each.status?.transfer) && !isStalled(each, []);
       return isRunning ? progressOf(each) : problem;
     },
+    isUnanswered: ({ status }) => status?.conditions === undefined,
     advice,
     async withdraw({ metadata, status }) {
       if (status?.providerId !== undefined) return undefined;

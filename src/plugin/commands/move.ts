@@ -4,7 +4,6 @@
  * @module
  */
 import { isImportId } from "../../api/provider_id.ts";
-import { formatQuantity } from "../../api/quantity.ts";
 import { replacedWindow } from "../../api/replaced_window.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Invocation } from "../invocation.ts";
@@ -25,6 +24,7 @@ import {
   restartOrAdvise,
   restartReminder,
 } from "../transfer/restart.ts";
+import { diskSpaceLine } from "../transfer/disk_space.ts";
 import { check, finish, otherRequest, start } from "../transfer/transfer.ts";
 import { acceptedIntent, isBusy } from "../cluster/transfer_status.ts";
 
@@ -66,7 +66,8 @@ export async function startMove(
 
   print(`This moves ${namespace}/${name} away from ${status.endpoint}.`);
   print(`  ${checked.message}`);
-  print(`  Its applications are down while about ${formatQuantity(checked.sourceBytes ?? 0)} are copied.`);
+  print(diskSpaceLine(checked, "The new server"));
+  print("  Its applications are down while the data is copied. The downtime grows with that size.");
   print("  No committed write is lost. The Secrets keep their passwords.");
   print("  An application stays down until it reads the new address from its Secret.");
   announceRestart(invocation, applications);

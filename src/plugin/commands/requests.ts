@@ -5,9 +5,10 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import { isOpen } from "../../api/transfer.ts";
 import type { Invocation } from "../invocation.ts";
 import { follow } from "../waiting/follow.ts";
-import { isStalled, missingSecret, problemOf, usersOf } from "../cluster/resource.ts";
+import { currentCondition, isStalled, missingSecret, problemOf, usersOf } from "../cluster/resource.ts";
 
 /** The reasons for `Stalled` that concern only an update. The operator rotates passwords despite them. */
 const UPDATE_PROBLEMS = [
@@ -24,6 +25,8 @@ interface Request {
   readonly annotation: string;
   /** Says what remains to be done for this value of the annotation. Returns `undefined` if nothing does. */
   readonly remaining: (database: ExternalDatabase, value: string) => string | undefined;
+  /** Returns whether this value has neither an answer nor a known reason to wait. */
+  readonly isUnanswered: (database: ExternalDatabase, value: string) => boolean;
   /** Reasons for `Stalled` that do not block the request. */
   readonly despite?: readonly string[];
 }
@@ -54,6 +57,7 @@ export async function rotate(invocation: Invocation): Promise<void> {
   const after = await send(invocation, before, {
     annotation: ANNOTATION.rotatePassword,
     despite: UPDATE_PROBLEMS,
+    isUnanswered: (database) => (currentCondition(database, "Synced")?.status ?? "True") === "True",
     remaining(database, value) {
       const bindings = bindingsOf(database);
       const waiting = bindings.filter(({ rotation }) => rotation !== value).map(({ name }) => name);
@@ -74,6 +78,7 @@ export async function reconcile(invocation: Invocation): Promise<void> {
   const { name, deletionTimestamp } = before.metadata;
   const after = await send(invocation, before, {
     annotation: ANNOTATION.reconcile,
+    isUnanswered: ({ status }, value) => status?.lastHandledReconcile !== value && !isOpen(status?.transfer),
     remaining: (database, value) =>
       problemOf(database) ?? (database.status?.lastHandledReconcile === value ? undefined : UNANSWERED),
   });
@@ -91,13 +96,14 @@ async function unpaused({ kubectl, name }: Invocation): Promise<ExternalDatabase
 async function send(
   invocation: Invocation,
   before: ExternalDatabase,
-  { annotation, remaining, despite }: Request,
+  { annotation, remaining, isUnanswered, despite }: Request,
 ): Promise<ExternalDatabase | undefined> {
   const { kubectl, name, clock } = invocation;
   const value = new Date(clock.now()).toISOString();
   const requested = await kubectl.patch(before, { metadata: { annotations: { [annotation]: value } } });
   return await follow(invocation, requested, {
     despite,
+    isUnanswered: (database) => isUnanswered(database, value),
     advice: "The request applies as soon as it can.",
     remaining(database) {
       const step = remaining(database, value);

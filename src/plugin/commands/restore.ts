@@ -8,6 +8,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { equal } from "../../util/equal.ts";
 import type { Invocation } from "../invocation.ts";
 import { chosenData, type Incoming } from "../transfer/chosen_data.ts";
+import { diskSpaceLine } from "../transfer/disk_space.ts";
 import { confirm } from "../terminal/programs.ts";
 import { recoverOne } from "../transfer/recovery.ts";
 import { isLost, nameOf, requirePostgres, unreadiness } from "../cluster/resource.ts";
@@ -81,6 +82,7 @@ async function checkAndRequest(
     const kept = window ? `for at least ${window}` : `and never expires, because of ${setting}`;
     print(`  All tables are replaced. The current data is kept ${kept}.`);
   }
+  print(diskSpaceLine(checked, `The server ${status!.endpoint}`));
   print("  Applications keep their Secrets. Open sessions end once.");
   for (const notice of checked.notices ?? []) warn(notice);
   const applications = await planRestart(invocation, target, checked);

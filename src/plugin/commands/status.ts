@@ -50,7 +50,7 @@ export async function status(invocation: Invocation): Promise<void> {
     print("No replaced or moved data expires while the database is not ready.");
   }
   if (!verbose) return;
-  printTable(invocation, historyLines(reported.transferHistory ?? []));
+  printTable(invocation, historyLines(reported));
   printTable(invocation, eventTable(await kubectl.events(`uid=${uid}`), now));
 }
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { BACKUP_PREFIX } from "../../api/backups.ts";
-import type { ExternalDatabase } from "../../api/schema.ts";
+import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
 import { type HistoryEntry, isOpen } from "../../api/transfer.ts";
 import { nounOf } from "../cluster/transfer_status.ts";
 import type { Field } from "./fields.ts";
@@ -22,7 +22,7 @@ export function transferFields({ status = {} }: ExternalDatabase, now: number, v
   const cause = verbose || now - Date.parse(time) < RECENT_MS ? message : "";
   if (phase === "Refused") return [["Request:", `The last ${nounOf(kind)} was refused ${age} ago. ${cause}`]];
   const { notices = [] } = transfer;
-  const summary = `${kind} ${otherEnd(transfer)}, ${phase}`;
+  const summary = `${kind} ${otherEnd(transfer, status)}, ${phase}`;
   if (isOpen(transfer)) {
     const isEnding = phase === "Aborting" || phase === "CleaningUp";
     const warnings = notices.map((notice): Field => ["", `Warning: ${notice}`]);
@@ -34,11 +34,12 @@ export function transferFields({ status = {} }: ExternalDatabase, now: number, v
 }
 
 /** Returns a table of the ended transfers. Their long texts are on lines of their own. */
-export function historyLines(history: readonly HistoryEntry[]): string[] {
+export function historyLines(status: ExternalDatabaseStatus): string[] {
+  const { transferHistory: history = [] } = status;
   if (history.length === 0) return [];
   const [header, ...rows] = table(
     ["TRANSFER", "RESULT", "ENDED AT", "SOURCE OR TARGET"],
-    history.map((each) => [each.kind, each.phase, each.time, otherEnd(each)]),
+    history.map((each) => [each.kind, each.phase, each.time, otherEnd(each, status)]),
   );
   const entries = history.flatMap(({ phase, message, notices = [] }, index) => [
     rows[index]!,
@@ -49,8 +50,13 @@ export function historyLines(history: readonly HistoryEntry[]): string[] {
   return [header!, ...entries];
 }
 
-function otherEnd({ kind, source, target }: Omit<HistoryEntry, "phase">): string {
+function otherEnd(
+  { kind, source, target }: Omit<HistoryEntry, "phase">,
+  status: ExternalDatabaseStatus,
+): string {
   if (kind === "Backup") return "to the bucket";
   if (source.backup !== undefined) return `from ${BACKUP_PREFIX}${source.backup}`;
-  return kind === "Move" ? `to ${target}` : `from ${source.replaced ?? source.name}`;
+  if (kind !== "Move") return `from ${source.replaced ?? source.name}`;
+  // A tenant cannot look up another server. The operator's message about the move has its address.
+  return target === status.providerId ? `to ${status.endpoint}` : "to another server";
 }

@@ -4,11 +4,14 @@
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
+import { formatDuration } from "../../util/format_duration.ts";
 import type { Row, Step } from "./step.ts";
 import type { Streams } from "./streams.ts";
 
 /** The delay before the plugin explains what a slow step is waiting for, in milliseconds. */
 const LASTING_MS = 5_000;
+/** How often a log gets a line about a wait that goes on, in milliseconds. */
+const LOG_INTERVAL_MS = 30_000;
 
 /** The label of a batch's last row. */
 export const TOTAL = "Total";
@@ -27,7 +30,7 @@ export interface Reporter {
 
 /** The output of one command. */
 export class Screen {
-  readonly #rows = new Map<string, Row & { stepSince: number }>();
+  readonly #rows = new Map<string, Row & { stepSince: number; loggedAt: number }>();
   readonly #told = new Set<string>();
   readonly #partingNotes = new Map<string, string>();
   readonly #warnings = new Set<string>();
@@ -93,7 +96,7 @@ export class Screen {
     const now = this.clock.monotonic();
     this.#warningsBeforeProgress = this.#warnings.size;
     if (!this.#rows.has(label)) {
-      this.#rows.set(label, { label, step, startedAt: now, stepSince: now });
+      this.#rows.set(label, { label, step, startedAt: now, stepSince: now, loggedAt: now });
       this.#draw();
     }
     const row = this.#rows.get(label)!;
@@ -104,6 +107,12 @@ export class Screen {
     const isLogged = this.streams.live === undefined && label !== TOTAL;
     if (isLogged && (hasLasted || !step.isBrief)) this.tellOnce(labeled(label, `${step.phase}...`));
     if (hasLasted && step.detail !== undefined) this.tellOnce(labeled(label, step.detail));
+    if (isLogged && now - row.loggedAt >= LOG_INTERVAL_MS) {
+      row.loggedAt = now;
+      const amount = step.amount === undefined ? "" : ` ${step.amount},`;
+      const elapsed = formatDuration(now - row.startedAt);
+      this.write("stderr", labeled(label, `${step.phase}...${amount} ${elapsed} elapsed`));
+    }
   }
 
   #removeRow(label: string): void {

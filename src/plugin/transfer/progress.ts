@@ -38,11 +38,15 @@ export function progressOf(database: ExternalDatabase): Step {
 function filling({ kind, sourceBytes = 0, copiedBytes = 0 }: OpenTransfer & { phase: "Filling" }): Step {
   const [copied, total] = [formatQuantity(copiedBytes), formatQuantity(sourceBytes)];
   if (kind === "Backup") return { phase: "Backing up", amount: `about ${total}` };
-  if (sourceBytes === 0) return { phase: "Loading", amount: copied };
+  if (copiedBytes === 0) {
+    return { phase: "Loading", amount: sourceBytes === 0 ? undefined : `about ${total}` };
+  }
+  // A full bar would suggest that the load is done, although its indexes can take much longer.
+  if (copiedBytes >= sourceBytes) return { phase: "Loading", amount: `${copied} so far` };
   return {
     phase: "Loading",
     amount: `${copied} of about ${total}`,
-    fraction: Math.min(1, copiedBytes / sourceBytes),
+    fraction: copiedBytes / sourceBytes,
   };
 }
 
@@ -50,8 +54,9 @@ function filling({ kind, sourceBytes = 0, copiedBytes = 0 }: OpenTransfer & { ph
 function detailOf(database: ExternalDatabase): string | undefined {
   const synced = currentCondition(database, "Synced");
   if (synced !== undefined && PROGRESS_REASONS.includes(synced.reason)) return synced.message;
-  const isBackingUp = database.status?.internal?.scheduledTransfer?.kind === "ScheduledBackup";
-  return obstacleOf(database) ?? (isBackingUp ? "Waiting for a scheduled backup to end." : undefined);
+  const scheduled = database.status?.internal?.scheduledTransfer;
+  const work = scheduled?.kind === "Trial" ? "the trial of a backup" : "a scheduled backup";
+  return obstacleOf(database) ?? (scheduled && `Waiting for ${work} to end.`);
 }
 
 function obstacleOf(database: ExternalDatabase): string | undefined {

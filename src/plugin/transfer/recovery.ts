@@ -9,6 +9,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { IntentOf } from "../../api/transfer_request.ts";
 import type { Invocation } from "../invocation.ts";
 import type { Incoming } from "./chosen_data.ts";
+import { diskSpaceLine } from "./disk_space.ts";
 import { finishMove } from "../commands/move.ts";
 import { confirm } from "../terminal/programs.ts";
 import { nameOf, unreadiness } from "../cluster/resource.ts";
@@ -39,6 +40,7 @@ export async function recoverOne(
   if (verb !== "recover") {
     print(`This recovers ${nameOf(database)} from ${description}.`);
     print(`  ${checked.message}`);
+    print(diskSpaceLine(checked, "The new server"));
     print("  Every later write is lost.");
     print("  The Secrets get the new address. A generated password changes only if its Secret is lost.");
     announceRestart(invocation, applications);

@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { LATEST_BACKUP } from "../../api/backups.ts";
 import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import {
@@ -19,10 +20,20 @@ import type { TransferIntent, TransferRequest } from "../../api/transfer_request
 import type { Invocation } from "../invocation.ts";
 import { reach } from "../waiting/follow.ts";
 import { isLost, problemOf } from "../cluster/resource.ts";
+import { DetailedError } from "../terminal/detailed_error.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
-import { annotationOf, type Answer, answerTo, isBusy, nounOf, outageOf } from "../cluster/transfer_status.ts";
+import {
+  annotationOf,
+  type Answer,
+  answerTo,
+  isBusy,
+  nounOf,
+  outageOf,
+  requestIn,
+} from "../cluster/transfer_status.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import { progressOf } from "./progress.ts";
+import { howToRetry } from "./retry.ts";
 
 /** How long the operator has to answer a check, in milliseconds. It retries one for five minutes, and then refuses. */
 const CHECK_TIMEOUT_MS = 360_000;
@@ -34,9 +45,9 @@ export interface Finished extends HistoryEntry {
 }
 
 /** A request that was refused, failed or was canceled. */
-export class TransferFailed extends Error {
-  constructor(message: string, readonly fixes: readonly SqlFix[] | undefined) {
-    super(message);
+export class TransferFailed extends DetailedError {
+  constructor(message: string, details: readonly string[], readonly fixes: readonly SqlFix[] | undefined) {
+    super(message, details);
   }
 }
 
@@ -58,7 +69,7 @@ export async function check(
   // Remove the check's annotation when the command ends, unless the actual request has replaced it by then.
   invocation.atEnd(() => removeRequest(invocation, answered, answer));
   if (answer.phase === "Checked") return answer;
-  throw failure(invocation, answered, answer);
+  throw failure(invocation, requestIn(requested), answered, answer);
 }
 
 /** Makes the request that was `checked` or needs no check, and returns the resource with it. */
@@ -88,7 +99,7 @@ export async function finish(
 ): Promise<Finished> {
   const { name, clock, warn, ifStopped } = invocation;
   const startedAt = clock.monotonic();
-  const { kind }: TransferRequest = JSON.parse(annotationOf(requested)!);
+  const { kind } = requestIn(requested);
   const subject = `${nounOf(kind)} of ${name}`;
   const downtime = kind === "Move" ? " Its applications are down while the data is copied." : "";
   const afterward = reminder === undefined ? "" : ` ${reminder}`;
@@ -98,7 +109,7 @@ export async function finish(
   const { answer, answered } = await awaitAnswer(invocation, requested, `${advice} Check "${status}".`);
   ifStopped(`The ${subject} has ended.${afterward} To see its result, run: ${status}`);
   await removeRequest(invocation, answered, answer);
-  if (answer.phase !== "Complete") throw failure(invocation, answered, answer);
+  if (answer.phase !== "Complete") throw failure(invocation, requestIn(requested), answered, answer);
   for (const notice of answer.notices ?? []) warn(notice);
   return { ...answer, elapsed: formatDuration(clock.monotonic() - startedAt) };
 }
@@ -161,18 +172,20 @@ async function awaitAnswer(
   advice: string,
 ): Promise<{ answer: Answer; answered: ExternalDatabase }> {
   const annotation = annotationOf(requested)!;
-  const { kind, generation }: TransferRequest = JSON.parse(annotation);
+  const { kind, generation } = requestIn(requested);
   const request = requestIdOf(annotation);
   const answered = await reach(invocation, requested, {
     advice,
     despite: "any",
+    isUnanswered: (each) => answerTo(request, each) === undefined && progressOf(each).detail === undefined,
     remaining(each) {
       const answer = answerTo(request, each);
       if (answer !== undefined) return isOpen(answer) ? progressOf(each) : undefined;
       if (annotationOf(each) !== annotation) {
         const status = kubectlCommand(invocation, `edb status ${invocation.name}`);
-        throw new Error(
+        throw new DetailedError(
           `Someone withdrew or replaced the request before it was accepted. Check "${status}".`,
+          [howToRetry(invocation, requestIn(requested))],
         );
       }
       if (generation === undefined) requireReachable(invocation, each);
@@ -195,12 +208,20 @@ async function removeRequest(
   if (removed !== undefined) databases.record(removed);
 }
 
-function failure(invocation: Invocation, database: ExternalDatabase, answer: Answer): Error {
+function failure(
+  invocation: Invocation,
+  request: TransferRequest,
+  database: ExternalDatabase,
+  answer: Answer,
+): Error {
   const { kind, phase, message } = answer;
   const result = phase === "Failed" ? "failed" : `was ${phase.toLowerCase()}`;
   const instead = outageOf(database) === undefined ? "" : withoutServer(invocation);
   const text = `The ${nounOf(kind)} of ${invocation.name} ${result}. ${message}${instead}`;
-  return new TransferFailed(text, answer.phase === "Refused" ? answer.fixes : undefined);
+  // A refusal has its own advice, but `latest` can change while the user follows that.
+  const offersRetry = phase !== "Refused" || invocation.from === LATEST_BACKUP;
+  const details = offersRetry ? [howToRetry(invocation, request)] : [];
+  return new TransferFailed(text, details, answer.phase === "Refused" ? answer.fixes : undefined);
 }
 
 /** Throws if the status says that the database's server is down. */

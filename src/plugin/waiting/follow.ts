@@ -25,6 +25,8 @@ const STALLED_MS = 5_000;
 export interface Goal {
   /** Says what remains to be done. Returns `undefined` if nothing does. */
   readonly remaining: (database: ExternalDatabase) => Step | string | undefined;
+  /** Returns whether the request has neither an answer nor a known reason to wait. Only then is silence suspicious. */
+  readonly isUnanswered?: (database: ExternalDatabase) => boolean;
   /** A sentence about what happens or what to do if the wait fails. */
   readonly advice: string;
   /** Reasons for `Stalled` that do not block the goal. */
@@ -37,7 +39,7 @@ export interface Goal {
 export async function follow(
   invocation: Invocation,
   known: ExternalDatabase,
-  { remaining, advice, despite = [], withdraw }: Goal,
+  { remaining, isUnanswered, advice, despite = [], withdraw }: Goal,
 ): Promise<ExternalDatabase | undefined> {
   const { databases, clock, timeoutMs, progress } = invocation;
   const deadline = clock.monotonic() + timeoutMs;
@@ -50,7 +52,7 @@ export async function follow(
     if (database === undefined || rest === undefined) return database;
     const step = typeof rest === "string" ? { phase: "Waiting", detail: rest } : rest;
     progress(step);
-    silence.observe(database.status);
+    if (isUnanswered?.(database)) silence.observe(database.status);
 
     const now = clock.monotonic();
     const { detail = `The last phase was: ${step.phase}.` } = step;

@@ -2,14 +2,15 @@
  * Tells a waiting user that nothing has answered.
  *
  * A tenant may not read the operator's pods or Lease, so an unchanged status is the only evidence. A busy operator
- * looks the same, which is why this never ends a wait.
+ * looks the same, which is why this never ends a wait. Once a request has an answer, a long step leaves the status
+ * unchanged too, so silence then says nothing.
  *
  * @module
  */
 import { formatDuration } from "../../util/format_duration.ts";
 import type { Invocation } from "../invocation.ts";
 
-/** The first answer is usually immediate, but a later step of a transfer can be long. */
+/** The first answer is usually immediate, but an operator that has just changed the status may be at other work. */
 const PATIENCE_MS = { first: 10_000, later: 60_000 };
 
 /** Watches the status of one object during one wait, and prints at most one notice. */

@@ -1,9 +1,12 @@
 /** What the plugin prints and completes outside a terminal. @module */
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { complete } from "../../../src/plugin/cli/completion.ts";
 import { backup } from "../../../src/plugin/commands/backup.ts";
+import { copy } from "../../../src/plugin/commands/copy.ts";
+import { move } from "../../../src/plugin/commands/move.ts";
 import { recover } from "../../../src/plugin/commands/recover.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
+import { status } from "../../../src/plugin/commands/status.ts";
 import type { Invocation } from "../../../src/plugin/invocation.ts";
 import { DetailedError } from "../../../src/plugin/terminal/detailed_error.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
@@ -35,7 +38,7 @@ backupTest(
   {},
   async (rig) => {
     await rig.backedUp();
-    rig.jobs.fate = () => ["succeeds", MINUTE / 2];
+    rig.jobs.fate = () => ["succeeds", MINUTE / 4];
     const [phases, json] = (await runPlugin(rig.world, backup, "orders -o json")).split(/\n(?=\{)/);
     assertEquals(phases!.split("\n"), ["Starting...", "Backing up...", "Finishing..."]);
     const { restorePoint, bytes } = JSON.parse(json!);
@@ -44,6 +47,39 @@ backupTest(
     assertEquals(rig.status().transferHistory![0]!.source.backup, rig.listed()[1]);
   },
 );
+
+const RESTORE = "orders --from=backup/latest --yes";
+
+for (
+  const [command, args] of [[backup, "orders"], [copy, "orders"], [move, "orders --yes"], [
+    restore,
+    RESTORE,
+  ]] as const
+) {
+  backupTest(`a long ${command.name} logs its time twice a minute, and blames nobody`, {}, async (rig) => {
+    await rig.backedUp();
+    rig.jobs.fate = () => ["succeeds", 5 * MINUTE];
+    const output = await runPlugin(rig.world, command, args);
+    assertEquals(output.match(/ elapsed$/gm)?.length, 10, output);
+    assertNotMatch(output, /not running|%/);
+  });
+}
+
+backupTest("a request that waits for a scheduled backup blames nobody", {}, async (rig) => {
+  rig.jobs.fate = () => ["succeeds", 5 * MINUTE];
+  rig.create();
+  await rig.reach("ScheduledBackup");
+  assertNotMatch(await runPlugin(rig.world, backup, "orders"), /not running/);
+});
+
+backupTest("a plan says which server needs room, and status says where a move went", {}, async (rig) => {
+  await rig.backedUp();
+  const roomIn = (output: string) => /about \d\S* on disk.*/.exec(output)?.[0];
+  assertStringIncludes(roomIn(await runPlugin(rig.world, restore, RESTORE))!, rig.status().endpoint!);
+  assertEquals(roomIn(await runPlugin(rig.world, restore, "orders --undo --yes")), undefined);
+  assertStringIncludes(roomIn(await runPlugin(rig.world, move, "orders --yes"))!, "new server");
+  assertStringIncludes(await runPlugin(rig.world, status, "orders"), `Move to ${rig.status().endpoint}`);
+});
 
 backupTest("a warning comes before the work, and again after the result", {}, async (rig) => {
   await rig.backedUp();

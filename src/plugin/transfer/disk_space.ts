@@ -1,0 +1,20 @@
+/**
+ * Tells the user how much disk a checked transfer needs.
+ *
+ * @module
+ */
+import { formatQuantity } from "../../api/quantity.ts";
+import type { CheckedTransfer } from "../../api/transfer.ts";
+
+/** Returns a line of the plan. `server` is the subject of a sentence, such as "The new server". */
+export function diskSpaceLine(
+  { kind, source, target, sourceBytes }: CheckedTransfer,
+  server: string,
+): string {
+  const isReopening = kind === "Recovery" && source.replaced !== undefined && source.providerId === target;
+  if (kind === "Undo" || isReopening) return "  Nothing is copied, because the server still has that data.";
+  if (sourceBytes === undefined) return `  ${server} needs room for the data.`;
+  return `  The data takes about ${
+    formatQuantity(sourceBytes)
+  } on disk. ${server} needs that much free space.`;
+}

@@ -1,0 +1,63 @@
+/** A request that changed no data causes no backup, and its second try loads the same one. @module */
+import { assertEquals, assertRejects } from "@std/assert";
+import { cancel } from "../../../src/plugin/commands/cancel.ts";
+import { restore } from "../../../src/plugin/commands/restore.ts";
+import { DetailedError } from "../../../src/plugin/terminal/detailed_error.ts";
+import { HOUR } from "../../support/fleet.ts";
+import { runPlugin } from "../../support/plugin.ts";
+import { requestTransfer } from "../../support/transfers/requests.ts";
+import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
+
+/** Runs the printed command after the next scheduled backup, and returns the ID of the backup that it loaded. */
+async function retryTomorrow(rig: BackupRig, output: string): Promise<string | undefined> {
+  rig.jobs.fate = () => ["succeeds", 0];
+  await rig.world.run(SWEEP);
+  assertEquals(rig.stored().length, 1);
+  await rig.skip(DAY);
+  assertEquals(rig.stored().length, 2);
+  await runPlugin(rig.world, restore, `${/kubectl edb restore (.*)/.exec(output)![1]} --yes`);
+  return rig.status().transferHistory![0]!.source.backup;
+}
+
+backupTest("a canceled restore causes no backup, and cancel prints how to repeat it", {}, async (rig) => {
+  const id = await rig.backedUp();
+  rig.jobs.fate = (kind) => ["succeeds", kind === "Restore" ? HOUR : 0];
+  requestTransfer(rig.transfers, "orders", { kind: "Restore", point: `backup/${id}` });
+  await rig.world.waitFor(() => rig.status().transfer?.phase === "Filling");
+  assertEquals(await retryTomorrow(rig, await runPlugin(rig.world, cancel, "orders")), id);
+});
+
+backupTest("a failed restore causes no backup, and prints how to repeat it", {}, async (rig) => {
+  const id = await rig.backedUp();
+  rig.jobs.fate = (kind) => [kind === "Restore" ? "fails" : "succeeds", 0];
+  const flags = "--allow-owner-change --restart --yes --namespace=default";
+  const { details: [line] } = await assertRejects(
+    () => runPlugin(rig.world, restore, `orders --from=backup/latest ${flags}`),
+    DetailedError,
+  );
+  assertEquals(line!.slice(-flags.length), flags);
+  assertEquals(await retryTomorrow(rig, line!), id);
+});
+
+for (const kind of ["Restore", "Move"] as const) {
+  backupTest(`a committed ${kind} gets its backup, even if failed requests follow it`, {}, async (rig) => {
+    const point = `backup/${await rig.backedUp()}`;
+    rig.edit({ backupPolicy: "None" });
+    assertEquals(await rig.ask(kind === "Move" ? { kind } : { kind, point }), "Complete");
+    rig.jobs.fate = (kind) => [kind === "Restore" ? "fails" : "succeeds", 0];
+    for (const _ of [1, 2]) assertEquals(await rig.ask({ kind: "Restore", point }), "Failed");
+    rig.edit({ backupPolicy: "Scheduled" });
+    await rig.world.run(SWEEP);
+    assertEquals(rig.stored().length, 2);
+  });
+}
+
+backupTest("a server that has lost a restore gets a backup", {}, async (rig) => {
+  await rig.ask({ kind: "Restore", point: `backup/${await rig.backedUp()}` });
+  await rig.world.run(SWEEP);
+  rig.world.waive("commit-once", "the server forgets a commit, as after a failover");
+  const stored = rig.transfers.storage.find(rig.status().providerId!)!;
+  stored.ledger!.generation = 0;
+  await rig.skip(HOUR);
+  assertEquals(rig.stored().length, 3);
+});
