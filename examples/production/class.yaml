@@ -32,9 +32,10 @@ spec:
     # Keys: ageIdentity, AWS_REGION, and either AWS_ROLE_ARN or both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
     # Another service than Amazon S3 also needs AWS_ENDPOINT_URL.
     secretRef: { name: backups }
-    # Some mistakes are noticed late, so one backup of each month stays for a year, even if its database is deleted.
+    # Some mistakes are noticed late, so one backup of each month stays for a year. So does the last backup of a deleted
+    # database. But a database that is purged within 30 days of its first backup keeps its backups for only 14 days.
     keep: 365d
     monthlyAfter: 14d
-    # Trials load only the schema, because the rows could fill the server's disk. To choose a size, see
+    # Trials also load the rows of databases up to 1 GiB. Keep 4 GiB plus max_wal_size free on each server for that. See
     # docs/tasks/administrator/set-up-backups.md#let-trials-load-the-rows
-    # verifyMaxSizeGb: SIZE
+    verifyMaxSizeGb: 1

@@ -1382,4 +1382,34 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: [" OR serves_code OR", " OR"],
     test: [WRITERS, "one statement lets"],
   },
+  "a load guesses which schema a function means": {
+    file: "src/providers/postgres/dump/function_paths.ts",
+    edit: ["count(DISTINCT nspname) > 1", "false"],
+    test: ["tests/e2e/backups/function_paths_test.ts", "a customer's schema"],
+  },
+  "a load leaves its paths on the functions": {
+    file: "src/providers/postgres/dump/program.sh",
+    edit: ["[ ! -s pathless ]", "true"],
+    test: ["tests/e2e/backups/function_paths_test.ts", "through another"],
+  },
+  "a canceled restore causes a backup of the damage": {
+    file: "src/providers/database.ts",
+    edit: ["? generation : earlierCommit", "? generation : generation"],
+    test: ["tests/scenarios/backups/second_try_test.ts", "a canceled restore"],
+  },
+  "a purged database loses its last backup": {
+    file: "src/resource/model/backups.ts",
+    edit: ["backup === final", "false"],
+    test: ["tests/unit/account/backup_expiry_test.ts", "keeps its newest"],
+  },
+  "an empty backup becomes the monthly one": {
+    file: "src/resource/model/monthly_backups.ts",
+    edit: [".filter(hasData)", ""],
+    test: ["tests/unit/account/backup_expiry_test.ts", "an empty backup"],
+  },
+  "two tenants share a monthly backup": {
+    file: "src/resource/model/monthly_backups.ts",
+    edit: [", tags[TAG.namespaceUid]", ""],
+    test: ["tests/unit/account/backup_expiry_test.ts", "each tenant"],
+  },
 };

@@ -1,5 +1,6 @@
 /** A backup loads even if its functions omit a schema, and never with other values than its source had. @module */
-import { assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { readSection } from "../../docs/support.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import { newCopy } from "../postgres/copies.ts";
 import { TRANSFER_MAJORS } from "../postgres/support.ts";
@@ -182,4 +183,24 @@ onSharedServer(
     await copy.fill(2);
   },
   [18],
+);
+
+withSchema(
+  "the guide's statement lets a loaded view be refreshed",
+  // Replacing the function gives what a backup from before version 17 has.
+  `CREATE EXTENSION unaccent; CREATE FUNCTION plain(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT $1';
+  CREATE MATERIALIZED VIEW result AS SELECT plain('Zoë'); CREATE INDEX ON result (plain(plain));
+  CREATE OR REPLACE FUNCTION plain(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT unaccent($1)'`,
+  async (db) => {
+    await db.restoreBackup(await db.backUp());
+    assertEquals(await db.sql("TABLE result"), [{ plain: "Zoe" }]);
+    const maintain = () => db.sql("REFRESH MATERIALIZED VIEW result; REINDEX TABLE result");
+    await assertRejects(maintain);
+    const section = await readSection(
+      "docs/tasks/administrator/recover.md",
+      "If a refresh fails after the recovery",
+    );
+    await db.sql(/ALTER FUNCTION .*;/.exec(section)![0]);
+    await maintain();
+  },
 );

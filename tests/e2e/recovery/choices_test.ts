@@ -31,7 +31,7 @@ const GRANTS = {
 
 /** Its dump does not load, because the function relies on the search path, and a name exists twice. */
 const SEARCH = `CREATE EXTENSION unaccent; CREATE SCHEMA archive; CREATE TABLE archive.people ();
-  CREATE FUNCTION plain(text) RETURNS text LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN unaccent($1); END';
+  CREATE FUNCTION plain(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT unaccent($1)';
   CREATE TABLE people (name text, plain text GENERATED ALWAYS AS (plain(name)) STORED);
   INSERT INTO people VALUES ('Zoë')`;
 
