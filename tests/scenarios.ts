@@ -16,6 +16,7 @@ import "./scenarios/backups/outdated_crd_test.ts";
 import "./scenarios/backups/reading_test.ts";
 import "./scenarios/backups/requests_test.ts";
 import "./scenarios/backups/schedule_test.ts";
+import "./scenarios/backups/second_try_test.ts";
 import "./scenarios/backups/sweep_test.ts";
 import "./scenarios/backups/tenancy_test.ts";
 import "./scenarios/backups/trials_test.ts";

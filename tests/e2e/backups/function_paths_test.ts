@@ -104,6 +104,29 @@ loads(
   CREATE OPERATOR a.* (LEFTARG = int, RIGHTARG = numeric, FUNCTION = a.zero);
   ${plpgsql("price", "n * 1.5")} ${generatedBy("price")}`,
 );
+loads(
+  "overloads return tables",
+  `${COLUMN} CREATE FUNCTION page(a int) RETURNS TABLE (n int) LANGUAGE sql AS 'TABLE t';
+  CREATE FUNCTION page(a int, b int) RETURNS TABLE (n int) LANGUAGE sql AS 'TABLE t'`,
+);
+loads(
+  "a function needs the path only for an operator",
+  `CREATE EXTENSION pg_trgm; ${plpgsql("near", "'a'::text <-> 'b'")} ${generatedBy("near")}`,
+);
+loads(
+  "a function prints a table's name",
+  `CREATE TABLE a.x (); ${plpgsql("label", "'a.x'::regclass")} ${generatedBy("label")}`,
+);
+loads(
+  "a function catches the error of a missing name",
+  constant("a.rate", 7) + plpgsql("safe", "rate(); EXCEPTION WHEN OTHERS THEN RETURN 0") +
+    generatedBy("safe"),
+);
+loads(
+  "a refresh has compared citext as text",
+  `CREATE EXTENSION citext; ${plpgsql("same", "'A'::public.citext = 'a'")}
+  CREATE MATERIALIZED VIEW result AS SELECT same(1); REFRESH MATERIALIZED VIEW result`,
+);
 // A function that is not inlined appears in the call stack.
 loads(
   "a correct SQL function is still inlined",
@@ -119,6 +142,16 @@ const CUSTOMER = `${constant("public.rate", 3)} SET search_path = a; ${constant(
 fails(
   "a customer's schema has the names of public",
   CUSTOMER + plpgsql("price", "rate()") + generatedBy("price"),
+);
+fails(
+  "a generated column reads a table that is loaded later",
+  plpgsql("lookup", "(SELECT t.n FROM t)") + plpgsql("price", "lookup(n)") + generatedBy("price"),
+  TRANSFER_MAJORS,
+);
+fails(
+  "a valid SQL function would compare citext as text",
+  `CREATE EXTENSION citext; CREATE FUNCTION same(citext) RETURNS bool LANGUAGE sql IMMUTABLE AS $$SELECT $1 = 'a'$$;
+  ${COLUMN} ALTER TABLE result ADD is_same bool GENERATED ALWAYS AS (same('A')) STORED`,
 );
 fails(
   "the namesake is a view that is created after the rows",
@@ -143,7 +176,7 @@ withSchema(
 withSchema(
   "a load fails if a function cannot be reset",
   // The check runs during the load, and takes the function's schema away from its owner.
-  `${plpgsql("a.unreachable", "n")}
+  `${plpgsql("a.unreachable", "(TABLE t)")}
   CREATE FUNCTION revoking() RETURNS bool LANGUAGE plpgsql AS 'BEGIN REVOKE ALL ON SCHEMA a FROM CURRENT_USER; RETURN true; END';
   ALTER TABLE t ADD CHECK (revoking()); GRANT ALL ON SCHEMA a TO CURRENT_USER`,
   async (db) => {

@@ -42,7 +42,9 @@ export function settingsFor({ settings, contents, owner }: Description, targetOw
 /** Returns the `search_path` of the source's owner, for a target with this owner role. */
 export function searchPathFor(source: Description, targetOwner: string): string {
   const { owner, database } = settingsFor(source, targetOwner).wanted;
-  return owner.search_path ?? database.search_path ?? DEFAULT_SEARCH_PATH;
+  const path = owner.search_path ?? database.search_path ?? DEFAULT_SEARCH_PATH;
+  // The operator reads settings as UTF-8, which garbles the names in another encoding.
+  return source.contents.encoding === "UTF8" ? path : path.replace(/\P{ASCII}/gu, "_");
 }
 
 /** Returns the encoding in which a target needs the dump. Throws `rejected` if a backup has another. */

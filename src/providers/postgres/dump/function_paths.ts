@@ -15,7 +15,9 @@ const HAS_PATH = "EXISTS (SELECT FROM unnest(o.proconfig) setting WHERE setting 
 
 /** The database's own functions that a load can call. Triggers are created after the rows. */
 const FUNCTIONS = `pg_proc o JOIN pg_language l ON l.oid = prolang
-  WHERE lanname IN ('sql', 'plpgsql') AND ${dumped("pg_proc")} AND pg_has_role(proowner, 'USAGE')
+  WHERE prokind = 'f' AND lanname IN ('sql', 'plpgsql') AND ${
+  dumped("pg_proc")
+} AND pg_has_role(proowner, 'USAGE')
   AND prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype)`;
 
 /**
@@ -33,7 +35,7 @@ const LATE_NAMES = `SELECT CASE entry[1] WHEN '1255' THEN 'function' ELSE 'relat
  * {@linkcode LATE_NAMES} has no clear end.
  *
  * Most extensions reuse built-in names for their own types. The arguments tell those overloads apart, except as
- * {@linkcode AMBIGUITIES} describes.
+ * {@linkcode HAS_SILENT_CAST} describes.
  */
 const NAMES = `(SELECT kind, substring(name FROM '^[^ (]*') AS name, nspname, is_overload FROM (
   SELECT 'function', proname::text, pronamespace,
@@ -51,68 +53,100 @@ const NAMES = `(SELECT kind, substring(name FROM '^[^ (]*') AS name, nspname, is
 ) objects (kind, name, schema, is_overload) JOIN pg_namespace n ON n.oid = schema
 WHERE nspname !~ '^(pg_toast|pg_temp|information_schema$)') names`;
 
-/** Matches code whose result can depend on the path even if every name is unique. */
-const READS_PATH = String
-  .raw`current_schema|(current_setting\W+|show\s+)search_path|to_reg|_is_visible|undefined_`;
+const WORD = String.raw`(?:\w|[^[:ascii:]])+`;
+const firstWordOf = (name: string) => `substring(lower(${name}) FROM '${WORD}')`;
+const wordsOf = (code: string) => `array(SELECT (regexp_matches(lower(${code}), '${WORD}', 'g'))[1])`;
 
-/** If one of these queries returns a row, two paths can give different results. */
-const AMBIGUITIES = [
-  // A name exists in two schemas.
-  `SELECT FROM ${NAMES} GROUP BY kind, name HAVING count(DISTINCT nspname) > 1
-    AND bool_or(NOT is_overload AND nspname <> 'pg_catalog')`,
-  // A path can lack the schema of a type such as citext, whose values are then compared as text without an error.
+/** Whether a function's text has a name of the database or of an extension, without a schema before it. */
+const HAS_BARE_NAME =
+  `EXISTS (SELECT FROM regexp_matches(lower(prosrc), '(${WORD})(?:"?[.]"?${WORD})*', 'g') word
+  WHERE word[1] = ANY(:'own_names'))`;
+
+/** Returns a row if a name exists in two schemas. */
+const HAS_NAMESAKE = `SELECT FROM ${NAMES} GROUP BY kind, name
+  HAVING count(DISTINCT nspname) > 1 AND bool_or(NOT is_overload AND nspname <> 'pg_catalog')`;
+
+/**
+ * Returns a row if code may run without the schema of a type such as citext, whose values are then compared as text.
+ * That includes a valid SQL function during the load, and any function in a refresh from PostgreSQL 17 on.
+ */
+const HAS_SILENT_CAST =
   `SELECT FROM pg_cast JOIN pg_type t ON t.oid = castsource JOIN pg_namespace n ON n.oid = typnamespace
-  WHERE castcontext = 'i' AND castsource >= 16384 AND casttarget < 16384 AND nspname <> 'pg_catalog' AND (
-    nspname <> ALL(:'usual_schemas') OR EXISTS (SELECT FROM ${FUNCTIONS}
-      AND (prosrc ~* 'search_path' OR ${HAS_PATH} AND strpos(proconfig::text, nspname) = 0)))`,
-  // A function looks at the path, and the database may use more than one.
-  `SELECT FROM ${FUNCTIONS} AND NOT ${HAS_PATH} AND prosrc ~* '${READS_PATH}' AND (
-    :'other_schemas' <> '{}' OR EXISTS (SELECT FROM ${FUNCTIONS} AND (prosrc ~* 'search_path' OR ${HAS_PATH})))`,
-];
+  WHERE castcontext = 'i' AND castsource >= 16384 AND typcategory = 'S' AND nspname <> 'pg_catalog' AND (
+    nspname <> ALL(:'usual_schemas')
+    OR EXISTS (SELECT FROM ${FUNCTIONS} AND CASE
+      WHEN prosrc ~* 'search_path' THEN true
+      WHEN ${HAS_PATH} THEN strpos(proconfig::text, nspname) = 0
+      WHEN lanname = 'sql' OR :SERVER_VERSION_NUM >= 170000 AND EXISTS (TABLE pg_matviews)
+        THEN t.oid = ANY(proargtypes) OR strpos(lower(prosrc), typname) > 0
+    END))`;
 
-/** The validator cannot check the names in a polymorphic function, so this looks for them in its text. */
-const IS_POLYMORPHIC_WITH_BARE_NAME = String.raw`
-  EXISTS (SELECT FROM pg_type t WHERE t.oid = ANY(proargtypes) AND typtype = 'p')
-  AND EXISTS (SELECT FROM regexp_matches(prosrc, '(?<!\."?)\m\w+', 'g') word
-    WHERE lower(word[1]) IN (SELECT lower(name) FROM ${NAMES} WHERE nspname <> 'pg_catalog'))`;
+/** Returns a row if a function can notice its path without failing, and the database may use more than one. */
+const READS_PATH = String.raw`SELECT FROM ${FUNCTIONS} AND NOT ${HAS_PATH}
+  AND (prosrc ~* 'current_schema|(current_setting\W+|show\s+)search_path|to_reg|_is_visible|undefined_'
+    OR provolatile = 'i' AND prosrc ~* 'when\s+others|regclass|pg_typeof' AND ${HAS_BARE_NAME})
+  AND (:'other_schemas' <> '{}' OR EXISTS (SELECT FROM ${FUNCTIONS} AND (prosrc ~* 'search_path' OR ${HAS_PATH})))`;
+
+/** Returns a row if a generated column may read a table, which can still be empty when the column is computed. */
+const GENERATES_FROM_TABLE = `WITH RECURSIVE called (words) AS (
+    SELECT ${wordsOf("pg_get_expr(adbin, adrelid)")} FROM pg_attrdef
+    JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE attgenerated = 's'
+  UNION
+    SELECT ${wordsOf("pg_get_functiondef(o.oid)")} FROM called, unnest(words) word, ${FUNCTIONS}
+    AND word = ${firstWordOf("proname")}
+  )
+  SELECT FROM called WHERE words && '{from, table}' AND ('execute' = ANY(words) OR words && array(
+    SELECT ${firstWordOf("relname")} FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'v')))`;
+
+/** Whether a load with paths can have other values than its source. */
+const MAY_DIFFER = [HAS_NAMESAKE, HAS_SILENT_CAST, READS_PATH, GENERATES_FROM_TABLE]
+  .map((query) => `EXISTS (${query})`).join(" OR ");
+
+const USUAL_OPERATORS =
+  `array(SELECT DISTINCT oprname FROM pg_operator p JOIN pg_namespace n ON n.oid = oprnamespace
+  WHERE p.oid >= 16384 AND nspname = ANY(:'usual_schemas'))`;
+
+/** No validator checks the names in PL/pgSQL or in a polymorphic function, so the text decides. */
+const NEEDS_PATH_BY_TEXT = `CASE
+  WHEN lanname = 'plpgsql' THEN ${HAS_BARE_NAME} OR prosrc ~* 'execute'
+    OR EXISTS (SELECT FROM unnest(${USUAL_OPERATORS}) operator WHERE strpos(prosrc, operator) > 0)
+  WHEN EXISTS (SELECT FROM pg_type t WHERE t.oid = ANY(proargtypes) AND typtype = 'p') THEN ${HAS_BARE_NAME}
+END`;
 
 /** A function with a path is not inlined, which can make a load ten times slower. So a valid SQL function gets none. */
 const UNLESS_VALID = "BEGIN PERFORM fmgr_sql_validator(%s); EXCEPTION WHEN OTHERS THEN EXECUTE %L; END";
 
-const IS_AMBIGUOUS = AMBIGUITIES.map((query) => `EXISTS (${query})`).join(" OR ");
-
 /**
  * Sets the paths after the dump's first section, each in its own transaction, and prints the OIDs of the functions
- * that had none. It needs the variables `owner`, `source_path` and `dump_encoding`, and the file `late_entries`.
+ * that had none. It needs the variables `owner` and `source_path`, and the file `late_entries`.
  */
 export const SET_PATHS =
   `SET ROLE :"owner"; SET check_function_bodies = on; SET standard_conforming_strings = on;
-SET client_encoding = :'dump_encoding';
 \\set late_entries \`cat late_entries\`
 SET load.late_entries = :'late_entries';
-SET client_encoding = UTF8;
 SELECT set_config('search_path', :'source_path', false) \\gset
-RESET client_encoding;
 SELECT pg_catalog.current_schemas(false) AS usual_schemas \\gset
 RESET search_path;
 SELECT array(SELECT DISTINCT nspname FROM ${NAMES}
   WHERE nspname <> 'pg_catalog' AND nspname <> ALL(:'usual_schemas')) AS other_schemas \\gset
-SELECT ${IS_AMBIGUOUS} AS is_ambiguous \\gset
-\\if :is_ambiguous
+SELECT array(SELECT DISTINCT ${firstWordOf("name")} FROM ${NAMES}
+  WHERE nspname <> 'pg_catalog') AS own_names \\gset
+SELECT ${MAY_DIFFER} AS may_differ \\gset
+\\if :may_differ
 \\else
   SELECT o.oid FROM ${FUNCTIONS} AND NOT ${HAS_PATH};
   SELECT coalesce(string_agg(quote_ident(schema), ', '), '') AS path
   FROM unnest(:'usual_schemas'::name[] || :'other_schemas'::name[]) schema \\gset
-  SELECT CASE WHEN lanname = 'plpgsql' OR ${IS_POLYMORPHIC_WITH_BARE_NAME} THEN statement
-    ELSE format('DO %L', format('${UNLESS_VALID}', oid, statement)) END
-  FROM (SELECT o.*, lanname, format('ALTER ROUTINE %s SET search_path = %s', o.oid::regprocedure, :'path') AS statement
+  SELECT CASE WHEN ${NEEDS_PATH_BY_TEXT} THEN statement
+    WHEN lanname = 'sql' THEN format('DO %L', format('${UNLESS_VALID}', oid, statement)) END
+  FROM (SELECT o.*, lanname, format('ALTER FUNCTION %s SET search_path = %s', o.oid::regprocedure, :'path') AS statement
     FROM ${FUNCTIONS} AND NOT ${HAS_PATH}) functions \\gexec
 \\endif`;
 
 /** Undoes {@linkcode SET_PATHS}, whose output must be in the file `pathless`. It needs the variable `owner`. */
 export const RESET_PATHS = `SET ROLE :"owner";
 \\set pathless \`cat pathless\`
-SELECT format('ALTER ROUTINE %s RESET search_path', oid::regprocedure) FROM pg_proc o
+SELECT format('ALTER FUNCTION %s RESET search_path', oid::regprocedure) FROM pg_proc o
 WHERE oid = ANY(string_to_array(:'pathless', E'\\n')::oid[]) AND ${HAS_PATH} \\gexec`;
 
 /**
@@ -125,6 +159,6 @@ export const ADVISE_PATH = `SELECT format('The function %I needs its own search_
     'If all its callers use the same path, run this with that path in the source: ' ||
     string_agg(format('ALTER FUNCTION %s SET search_path FROM CURRENT;', o.oid::regprocedure), ' ')
   ELSE 'Several functions have that name. In the source, give each its path with ALTER FUNCTION.' END
-FROM ${FUNCTIONS} AND prokind = 'f' AND NOT ${HAS_PATH} AND (strpos(:'frame', format('function "%s" ', proname)) > 0
+FROM ${FUNCTIONS} AND NOT ${HAS_PATH} AND (strpos(:'frame', format('function "%s" ', proname)) > 0
   OR strpos(:'frame', format('function %s ', o.oid::regprocedure)) > 0)
 GROUP BY proname LIMIT 1;`;

@@ -75,7 +75,7 @@ run_in_target() { printf '%s\n' "$1" | sql TARGET -v ON_ERROR_STOP=1 -v owner="$
 # See function_paths.ts.
 set_paths() {
   pg_restore --list --section=post-data < start > late_entries &&
-    run_in_target "$SET_PATHS" -v source_path="$SEARCH_PATH" -v dump_encoding="$ENCODING" > pathless
+    PGCLIENTENCODING=$ENCODING run_in_target "$SET_PATHS" -v source_path="$SEARCH_PATH" > pathless
 }
 reset_paths() { [ ! -s pathless ] || run_in_target "$RESET_PATHS"; }
 # The first function in an error's CONTEXT is the one that used the missing name.

@@ -230,7 +230,7 @@ function loadVariables(plan: CopyPlan): Record<string, string> {
     entry.replace(/[\r\n]/g, " ").replace(/[$()*+.?[\\^{|]/g, "\\$&")
   );
   const skip = [`^[0-9]+; [0-9]+ [0-9]+ ((COMMENT - )?(${kinds}) |(${entries.join("|")}) [^ ]*$)`];
-  const finish = ["\\set keys `cat keys`", REPEAT_GRANTS, REPEAT_REVOKES, `${FORCE_AGAIN};`];
+  const finish = [REPEAT_GRANTS, REPEAT_REVOKES, `${FORCE_AGAIN};`];
   if (plan.trial === "Schema") {
     // A view can compute rows even if no table has any.
     skip.push(REFRESH_ENTRIES);
@@ -244,7 +244,7 @@ function loadVariables(plan: CopyPlan): Record<string, string> {
     OWNER: plan.owner,
     SKIP: skip.join("|"),
     GRANTEES: encodeGrantees(grantees),
-    FINISH_TARGET: finish.join("\n"),
+    FINISH_TARGET: ["\\set keys `cat keys`", ...finish].join("\n"),
     SCHEMA_ONLY: plan.trial === "Schema" ? "true" : "",
     ANALYZE: plan.trial ? "" : "ANALYZE VERBOSE", // Its messages keep the connection busy.
     UNANALYZED,
