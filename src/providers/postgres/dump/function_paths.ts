@@ -31,18 +31,21 @@ const LATE_NAMES = `SELECT CASE entry[1] WHEN '1255' THEN 'function' ELSE 'relat
   JOIN pg_namespace n ON entry[2] ^@ (nspname || ' ')`;
 
 /**
- * Selects everything that is looked up in the path. It has only the first word of each name, because that of
- * {@linkcode LATE_NAMES} has no clear end.
- *
  * Most extensions reuse built-in names for their own types. The arguments tell those overloads apart, except as
  * {@linkcode HAS_SILENT_CAST} describes.
  */
+const IS_OVERLOAD = {
+  function: `oid >= 16384 AND NOT (${dumped("pg_proc")}) AND (pronargs = 0 OR 16384 <= ANY(proargtypes))`,
+  operator: `oid >= 16384 AND NOT (${dumped("pg_operator")})`,
+};
+
+/**
+ * Selects everything that is looked up in the path. It has only the first word of each name, because that of
+ * {@linkcode LATE_NAMES} has no clear end.
+ */
 const NAMES = `(SELECT kind, substring(name FROM '^[^ (]*') AS name, nspname, is_overload FROM (
-  SELECT 'function', proname::text, pronamespace,
-    oid >= 16384 AND NOT (${dumped("pg_proc")}) AND (pronargs = 0 OR 16384 <= ANY(proargtypes)) FROM pg_proc o
-  UNION ALL SELECT 'operator', oprname, oprnamespace, oid >= 16384 AND NOT (${
-  dumped("pg_operator")
-}) FROM pg_operator o
+  SELECT 'function', proname::text, pronamespace, ${IS_OVERLOAD.function} FROM pg_proc o
+  UNION ALL SELECT 'operator', oprname, oprnamespace, ${IS_OVERLOAD.operator} FROM pg_operator o
   UNION ALL SELECT 'relation', relname, relnamespace, false FROM pg_class WHERE relkind NOT IN ('i', 'I')
   UNION ALL SELECT 'relation', typname, typnamespace, false FROM pg_type
   UNION ALL SELECT 'function', typname, typnamespace, false FROM pg_type WHERE typtype = 'd' -- name(value) is a cast.
