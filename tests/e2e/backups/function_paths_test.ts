@@ -3,7 +3,7 @@ import { assertEquals, assertNotMatch, assertRejects, assertStringIncludes } fro
 import { readSection } from "../../docs/support.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import { newCopy } from "../postgres/copies.ts";
-import { TRANSFER_MAJORS } from "../postgres/support.ts";
+import { newServer, OPERATOR, providerOn, sql, TRANSFER_MAJORS } from "../postgres/support.ts";
 import { newTenant, onSharedServer } from "../postgres/tenants.ts";
 import { runJob } from "../support/local_jobs.ts";
 import type { PostgresMajor } from "../support/postgres.ts";
@@ -237,3 +237,18 @@ withSchema(
     await maintain();
   },
 );
+
+Deno.test("a backup loads if its path has a name in another encoding", async () => {
+  await using server = await newServer(18);
+  await sql(
+    server,
+    "CREATE DATABASE western TEMPLATE template0 ENCODING LATIN1 LOCALE 'C' IS_TEMPLATE true ALLOW_CONNECTIONS false",
+  );
+  await using provider = providerOn(server.urlOf(OPERATOR), { template: "western" });
+  const live = await newTenant(server, provider);
+  await using db = backingUp(server, provider, live);
+  await db.sql(`CREATE SCHEMA "é"; ALTER DATABASE ${live.database} SET search_path = "é", public`);
+  await db.sql(COLUMN);
+  const { code, message } = await db.verify(await db.backUp());
+  assertEquals(code, 0, message);
+});
