@@ -1,6 +1,6 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { shellEnv, startShell } from "../../docs/run.ts";
-import { codeBlocks, read, ROOT } from "../../docs/support.ts";
+import { codeBlocks, readSection, ROOT } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
 
 Deno.test("the tour passes its checks, serves its statechart and prints what the README shows", async () => {
@@ -26,7 +26,7 @@ Deno.test("the tour passes its checks, serves its statechart and prints what the
   await tour.finished;
   const output = tour.output().replaceAll(/\nPress Enter.*\n/g, "");
   assertStringIncludes(output, "exit 0");
-  const excerpt = codeBlocks(await read("README.md")).find(({ language }) => language === "text")!.text;
+  const excerpt = codeBlocks(await readSection("README.md", "The statechart"))[0]!.text;
   const omittedLines = "(?: .*\\n)*";
   assertMatch(output, new RegExp(excerpt.split(/ *…\n/).map(RegExp.escape).join(omittedLines)));
 });
