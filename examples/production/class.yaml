@@ -23,6 +23,8 @@ spec:
     sizeGb: { max: 100 }
     # The server gets only a hash of a password that a team chooses, so its own policy does not apply.
     minPasswordLength: 16
+    # Teams can ask for these trusted extensions. For others, such as vector, see docs/tasks/developer/use-extensions.md.
+    extensions: [btree_gin, btree_gist, citext, hstore, ltree, pg_trgm, pgcrypto, unaccent, uuid-ossp]
   recovery:
     # A re-created namespace gets its databases back. Remove this if another team could reuse the name.
     namespaceMatch: Name
