@@ -1,6 +1,7 @@
 /** Follows both guides to backups, with real servers. The developer has only the role `edit`. @module */
 import { dirname } from "node:path";
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import { stringify } from "yaml";
 import { blockWith } from "../../docs/support.ts";
 import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
@@ -10,13 +11,14 @@ import { startOperator } from "../../support/operator_process.ts";
 import { backupsIn } from "../../support/points.ts";
 import { tempDirectory } from "../../unit/cli/support.ts";
 import { ProductionFiles } from "../docs/production_files.ts";
-import { Reader } from "../docs/reader.ts";
+import { ORDERS, Reader } from "../docs/reader.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { installCrd } from "../support/crd.ts";
 import { applyAll, renderRbac } from "../support/helm.ts";
 import { startKube } from "../support/kube.ts";
 import { INSTALLATIONS, operatorJobs } from "../support/local_jobs.ts";
 import { classManifest, Namespace } from "../support/namespace.ts";
+import { manifest } from "../support/operator.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { startS3 } from "../support/s3.ts";
 import { inOrder } from "../support/steps.ts";
@@ -127,6 +129,9 @@ Deno.test("the guides to backups work", async (t) => {
   });
 
   await step("turn backups off, and erase them", async () => {
+    const orders = manifest(ns.name, "orders", { className: "postgres", version: "17" });
+    await Deno.mkdir(`${directory}/manifests`);
+    await Deno.writeTextFile(`${directory}/${ORDERS}`, stringify(orders));
     await developer.follow(USE, "Turn backups off");
     await settles("orders", (status) => backupsIn(status)?.every(({ expiresAt }) => expiresAt));
     assert(backupsIn(await statusOf("orders"))![0]!.monthly);

@@ -1,7 +1,7 @@
 /** Follows the developer's guides that need no Jobs, and checks what each does to the resource `orders`. @module */
 import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { editCommand, runDocument, type ShellOptions, TIMEOUT_MS } from "../../docs/run.ts";
-import { codeBlocks, read, readSection } from "../../docs/support.ts";
+import { blockWith, codeBlocks, read, readSection } from "../../docs/support.ts";
 import { parseManifests, succeeds } from "../support/helm.ts";
 import { run } from "../support/process.ts";
 
@@ -10,6 +10,9 @@ const USERS = "docs/tasks/developer/users-and-passwords.md";
 const TROUBLESHOOT = "docs/tasks/developer/troubleshoot.md";
 const DELETE = "docs/tasks/developer/delete.md";
 const GET_BACK = "docs/tasks/developer/get-data-back.md";
+
+/** The manifest that the developer's guides edit. */
+export const ORDERS = "manifests/orders.yaml";
 
 /** The guide's Job, which creates the table `orders`. */
 export const MIGRATION = parseManifests(codeBlocks(await readSection(CREATE, "Run migrations"))[0]!.text)[0]!;
@@ -102,7 +105,7 @@ export async function createAndConnect(reader: Reader): Promise<void> {
 
 /** Checks that adding a user keeps the others, and which old passwords still work. */
 export async function manageUsers(reader: Reader): Promise<void> {
-  await reader.run("kubectl patch edb orders --type=merge -p 'spec: {users: [{name: app, access: Owner}]}'");
+  await reader.apply(ORDERS, "spec:\n  users: [{name: app, access: Owner}]");
   await reader.follow(USERS, "Add a user");
   assertEquals(await reader.run("kubectl get edb orders -o=jsonpath='{.spec.users[*].name}'"), "app reports");
   await reader.assertHasRow("orders --db-user reports");
@@ -131,7 +134,7 @@ export async function manageUsers(reader: Reader): Promise<void> {
   const others = await reader.secret("orders-reports");
   assertStringIncludes(await reader.run("kubectl edb rotate orders 2>&1"), "secret/orders-password");
   assertEquals([await logsIn(await reader.secret()), await logsIn(others)], [true, false]);
-  await reader.run(`kubectl patch edb orders --type=merge -p '{"spec":{"passwordSecretRef":null}}'`);
+  await reader.apply(ORDERS, "spec: {passwordSecretRef: null}");
   await reader.run("kubectl delete secret orders-password");
 }
 
@@ -166,10 +169,9 @@ export async function erase(reader: Reader): Promise<void> {
 
 /** Checks that the new database is empty, and then gives it the row. */
 export async function startEmpty(reader: Reader): Promise<void> {
-  await reader.run(`OLD=$(kubectl get edb orders -o jsonpath='{.status.providerId}') &&
-    kubectl annotate --local -f manifests/orders.yaml db.my.domain/skip-database="$OLD" -o yaml > annotated.yaml`);
+  const oldId = await reader.run("kubectl get edb orders -o jsonpath='{.status.providerId}'");
   await reader.follow(GET_BACK, "Start empty on purpose");
-  await reader.run("mv annotated.yaml manifests/orders.yaml");
+  await reader.apply(ORDERS, (await blockWith(GET_BACK, "OLD_ID")).replace("OLD_ID", oldId));
   await reader.ready();
   await reader.assertIsEmpty();
   await reader.query("CREATE TABLE orders AS SELECT 1 AS id");

@@ -26,6 +26,7 @@ import {
   deleteAndUndo,
   erase,
   manageUsers,
+  ORDERS,
   Reader,
   startEmpty,
   troubleshoot,
@@ -189,6 +190,11 @@ Deno.test("the administrator's and the developer's guides work one after another
     await developer.ready();
     await developer.assertHasRow();
     await startEmpty(developer);
+  });
+  await step("protect the database from deletion", async () => {
+    await developer.follow("docs/tasks/developer/delete.md", "Protect a database from deletion");
+    await assertRejects(() => developer.run("kubectl delete edb orders"), Error, "deletionProtection");
+    await developer.apply(ORDERS, "spec: {deletionProtection: false}");
   });
   await step("delete and undo", () => deleteAndUndo(developer));
   await step("troubleshoot", () => troubleshoot(developer));
