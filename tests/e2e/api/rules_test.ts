@@ -1,6 +1,9 @@
 /** A real API server refuses what can never work, merges shared lists, and never blocks a deletion. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { stringify } from "yaml";
 import { CLASS_CRD_NAME, CRD_NAME } from "../../../src/api/constants.ts";
+import { editCommand } from "../../docs/run.ts";
+import { blockWith } from "../../docs/support.ts";
 import {
   type Case,
   INVALID_CLASSES,
@@ -16,6 +19,7 @@ import { succeeds } from "../support/helm.ts";
 import { type Kube, sharedKube, startKube } from "../support/kube.ts";
 import { CLASSES, classManifest, Namespace, request, until } from "../support/namespace.ts";
 import { manifest } from "../support/operator.ts";
+import { runOrThrow } from "../support/process.ts";
 
 const kube = await sharedKube();
 await installCrd(kube);
@@ -161,15 +165,13 @@ Deno.test("two field managers each keep their adoption grant", async () => {
 });
 
 Deno.test("the copy guide's grant for a second team keeps the first team's", async () => {
-  const guide = await Deno.readTextFile(
-    new URL("../../../docs/tasks/administrator/share-between-namespaces.md", import.meta.url),
-  );
-  const [, flags, patch] = /kubectl patch edbclass postgres (.*) <<EOF\n([^]*?)EOF/.exec(guide)!;
-  await request(kube, "POST", CLASSES, rdsClass(ns.name, {}));
+  const grant = await blockWith("docs/tasks/administrator/share-between-namespaces.md", "copyGrants");
+  const file = `${kube.dir}/${ns.name}.yaml`;
+  await Deno.writeTextFile(file, stringify(rdsClass(ns.name, {})));
   try {
     for (const team of ["team-a", "team-b"]) {
-      const args = flags!.replace("--patch-file=/dev/stdin", "--patch").split(" ");
-      await succeeds(kube.kubectl("patch", "edbclass", ns.name, ...args, patch!.replace("default", team)));
+      await runOrThrow("bash", ["-ec", editCommand(file, grant.replace("default", team))]);
+      await succeeds(kube.kubectl("apply", "-f", file));
     }
     const { copyGrants } = (await request(kube, "GET", `${CLASSES}/${ns.name}`)).body.spec;
     assertEquals(copyGrants.map(({ namespace }: { namespace: string }) => namespace), ["team-a", "team-b"]);

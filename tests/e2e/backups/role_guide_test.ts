@@ -5,7 +5,7 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import { BucketError } from "../../../src/backups/bucket.ts";
 import { sessionPolicy } from "../../../src/backups/role/session_policy.ts";
 import { shellEnv } from "../../docs/run.ts";
-import { read } from "../../docs/support.ts";
+import { codeBlocks, readSection } from "../../docs/support.ts";
 import { tempDirectory } from "../../unit/cli/support.ts";
 import { Reader } from "../docs/reader.ts";
 import { borrowKube } from "../support/borrowed_kube.ts";
@@ -68,13 +68,14 @@ Deno.test("the guides create a role that trusts only the operator, and then a ne
     "ageIdentity",
   ]]);
 
-  const [update] = /aws iam update-assume-role-policy[^`]+/.exec(
-    await read("docs/tasks/administrator/recover.md"),
-  )!;
+  const section = await readSection("docs/tasks/administrator/recover.md", "If the bucket uses a role");
+  const rebuild = codeBlocks(section).map(({ text }) => text);
+  await reader.run("kubectl -n default delete secret backups");
   const newCluster =
     `kubectl() { echo '{"issuer":"https://new.example/id/1","jwks_uri":"https://new.example/keys"}'; }`;
-  const recovered = await roleAfter(newCluster, steps[0]!, update);
+  const recovered = await roleAfter(newCluster, steps[0]!, "unset -f kubectl", ...rebuild);
   assertEquals(recovered.AssumeRolePolicyDocument.Statement, trustOf("new.example/id/1"));
+  assertEquals(await new Namespace(kube, "default").secret("backups"), { AWS_ROLE_ARN, ...others });
 });
 
 Deno.test("the guide's policies name the account's partition", async () => {

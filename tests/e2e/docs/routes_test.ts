@@ -109,17 +109,19 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(SETUP, "4. Create a class and a database");
   });
   await step("import, observe and repoint", async () => {
+    await reader.run("cp examples/production/class.yaml in-git.yaml");
+    await reader.apply("in-git.yaml", await blockWith(IMPORT, "adoption:"));
+    assertEquals(await ns.kubectl("get edbclass postgres -o jsonpath={..providerIds[*]}"), "legacy");
     for (const name of ["legacy", "billing", "restored"]) await handmake(name);
     await reader.follow(IMPORT, "Import a database");
     await reader.follow(IMPORT, "Close the database to other tenants");
     assertEquals(await reader.query("TABLE t", "legacy"), "legacy");
 
-    await reader.run(`kubectl edb import postgres billing |
-      kubectl patch --local -f - --type=merge -p 'spec: {managementPolicy: ObserveOnly}' -o yaml |
-      kubectl create -f -`);
+    await reader.run("kubectl edb import postgres billing > billing.yaml");
+    await reader.apply("billing.yaml", await blockWith(IMPORT, "ObserveOnly"));
     await reader.ready("billing");
     assertEquals(await ns.secret("billing-connection"), undefined);
-    await ns.patch("billing", { spec: { managementPolicy: null } });
+    await reader.run("sed /managementPolicy/d billing.yaml | kubectl apply -f -");
     await ns.ready("billing");
     assertEquals(await reader.query("TABLE t", "billing"), "billing");
 
@@ -222,7 +224,7 @@ Deno.test("the administrator's and the developer's guides work one after another
   assertEquals([...developer.pages], [first, ...others.toReversed()]);
 
   await step("copy and move a resource to another namespace", async () => {
-    await reader.run("kubectl create namespace store");
+    await reader.run("kubectl create namespace store; ln -s examples/production/class.yaml .");
     await reader.follow(SHARE);
     await reader.assertHasRow("shop -n store");
   });
@@ -245,7 +247,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     // The imports that were deleted above remain, so the drain fails after it has moved the rest.
     await assertRejects(() => reader.follow(MOVE, "Drain a server"), Error, "No resource uses");
     await assertRejects(() => reader.follow(MOVE, "Remove a server"), Error, "Moved");
-    await reader.run(`${(await blockWith(MOVE, "server remove")).trim()} --lost`);
+    await reader.follow(MOVE, "Remove a lost server");
     await reader.assertLeftNoSecret(PASSWORD);
     await server.halt();
     assertEquals([await reader.query("TABLE moved"), await reader.query("TABLE t", "legacy")], [

@@ -1,8 +1,9 @@
 /** Runs the guides for database servers with the real kubectl and real PostgreSQL servers. @module */
 import { dirname } from "node:path";
 import { assertEquals, assertNotEquals } from "@std/assert";
+import { stringify } from "yaml";
 import { runDocument, shellEnv } from "../../docs/run.ts";
-import { readSection } from "../../docs/support.ts";
+import { blockWith, readSection } from "../../docs/support.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { CLASSES, TestCluster } from "../providers/cluster.ts";
 import { findBinary } from "../support/kube.ts";
@@ -38,7 +39,7 @@ Deno.test("the guides for database servers work on PostgreSQL", async (t) => {
     metadata: { name: "postgres-servers" },
     data: { servers: btoa(servers) },
   });
-  await cluster.request("POST", CLASSES, {
+  const databaseClass = {
     apiVersion: "crd.my.domain/v1",
     kind: "ExternalDatabaseClass",
     metadata: { name: "postgres", annotations: { "db.my.domain/is-default-class": "true" } },
@@ -46,7 +47,8 @@ Deno.test("the guides for database servers work on PostgreSQL", async (t) => {
       provider: "postgres",
       credentialsSecretRef: { name: "postgres-servers", namespace: SYSTEM },
     },
-  });
+  };
+  await cluster.request("POST", CLASSES, databaseClass);
   cluster.version = "15";
   await cluster.restart();
 
@@ -86,7 +88,7 @@ Deno.test("the guides for database servers work on PostgreSQL", async (t) => {
   await step("a database that a backup lacks is reported, and returns with the right backup", async () => {
     await whileStopped("mv data late; mv early data");
     await follow(await readSection(GUIDE, "Restore a server from a backup"), {
-      before: 1,
+      before: 2,
       work: () => whileStopped("rm -r data; mv late data"),
     });
     await assertIntact();
@@ -101,13 +103,31 @@ Deno.test("the guides for database servers work on PostgreSQL", async (t) => {
   await step("the first server is retired, and its data stays", async () => {
     const { database } = await cluster.secret("orders");
     await runOrThrow("sh", ["-c", "kubectl edb server add postgres"], { env, stdin: spare.urlOf(OPERATOR) });
-    for (const heading of ["Remove a server", "Retire a server without moves"]) {
+    for (const heading of ["Remove a lost server", "Retire a server without moves"]) {
       const section = await readSection("docs/tasks/administrator/move-databases.md", heading);
-      await follow(section.replace("db1.example.com:5432", `${env.SERVER} --lost --confirm=${env.SERVER}`));
+      await follow(section.replace("db1.example.com:5432", `${env.SERVER} --confirm=${env.SERVER}`));
     }
     assertEquals([await cluster.get("orders"), await sql(server, "TABLE t", { database })], [undefined, [{
       n: 1,
     }]]);
     assertNotEquals((await cluster.create("orders")).split("/")[0], id.split("/")[0]);
   });
+  await step("a class whose Secret has no URL gets the old identity from its manifest", async () => {
+    const { providerId } = await cluster.ready("orders");
+    await cluster.request("PATCH", `/api/v1/namespaces/${SYSTEM}/secrets/postgres-servers`, {
+      data: { servers: null },
+      stringData: {
+        host: "127.0.0.1",
+        port: `${spare.port}`,
+        username: OPERATOR.user,
+        password: OPERATOR.password,
+      },
+    });
+    await spare.upgradeMajor(INSTALLATION, INSTALLATION);
+    await runOrThrow("sh", ["-c", await blockWith(GUIDE, "ServerClosed")], { env });
+    await Deno.writeTextFile(`${cluster.dir}/class.yaml`, stringify(databaseClass));
+    const section = await readSection(GUIDE, "Set the identity in the class");
+    await follow(section.replace("IDENTITY", providerId!.split("/")[0]!));
+    assertEquals((await cluster.ready("orders")).providerId, providerId);
+  }, { ignore: !LONG });
 });

@@ -43,6 +43,8 @@ export async function startRig(
     from,
     to,
     jobs,
+    /** Kills the operator. */
+    stop: () => operator[Symbol.asyncDispose](),
     /** Kills the operator, and starts another after `meanwhile`, with `more` flags. */
     async restart(meanwhile?: () => Promise<unknown>, more?: readonly string[]): Promise<void> {
       await operator[Symbol.asyncDispose]();

@@ -190,6 +190,8 @@ Deno.test("copies on a real node", async (t) => {
 
   await step("the guide to copying gives a pull request its own database", async () => {
     const page = "docs/tasks/administrator/share-between-namespaces.md";
+    const applied = await admin.ok("apply view-last-applied edbclass postgres");
+    await Deno.writeTextFile(`${kube.dir}/class.yaml`, applied);
     await follow(page, (await readSection(page, "Copy into another namespace")).replace('"16"', '"17"'));
     assertEquals(
       await psql(kube, adminUri(17), "SELECT datname FROM pg_database WHERE datname ~ 'pr_123'"),
