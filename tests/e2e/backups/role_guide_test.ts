@@ -75,7 +75,7 @@ Deno.test("the guides create a role that trusts only the operator, and then a ne
     `kubectl() { echo '{"issuer":"https://new.example/id/1","jwks_uri":"https://new.example/keys"}'; }`;
   const recovered = await roleAfter(newCluster, steps[0]!, "unset -f kubectl", ...rebuild);
   assertEquals(recovered.AssumeRolePolicyDocument.Statement, trustOf("new.example/id/1"));
-  assertEquals(await new Namespace(kube, "default").secret("backups"), { AWS_ROLE_ARN, ...others });
+  assertEquals(await new Namespace(kube, "default").secret("backups"), { AWS_ROLE_ARN: ROLE_ARN, ...others });
 });
 
 Deno.test("the guide's policies name the account's partition", async () => {
