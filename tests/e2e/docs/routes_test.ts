@@ -244,6 +244,7 @@ Deno.test("the administrator's and the developer's guides work one after another
 
   await step("move one database, drain the first server, and remove it", async () => {
     await reader.query("CREATE TABLE moved AS SELECT 7");
+    await reader.follow(MOVE, "Measure the downtime");
     await reader.follow(MOVE, "Move one database");
     await reader.query("DROP TABLE moved");
     await reader.follow(GET_BACK, "A table was dropped", await newest(reader, "Moved"));
