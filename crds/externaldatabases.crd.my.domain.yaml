@@ -419,7 +419,7 @@ spec:
                           - ReadOnly
                         description: "What the user can do, including in tables that are created later. Owner: everything that the main user can. ReadWrite: read and change data, but not the schema. ReadOnly: read data."
                       connectionLimit:
-                        description: How many connections the user can have at once. They are taken from the database's connectionLimit parameter. By default, a ReadOnly user gets a tenth of that limit, and the main user and the users that can write share the rest equally. Each needs at least 1. If the database has no limit, the default is unlimited.
+                        description: "How many connections the user can have at once. It can lower the database's connectionLimit parameter for this user, and never raises it. Default: that parameter, or unlimited if it is not set."
                         type: integer
                         minimum: 1
                         maximum: 999999
@@ -1085,19 +1085,19 @@ spec:
                       type: string
                       maxLength: 32
                     connections:
-                      description: How many connections the database and each of its users can have, if that is limited.
+                      description: How many connections each user of the database can have, if that is limited.
                       type: object
                       properties:
                         limit:
-                          description: The database's connectionLimit.
+                          description: The database's connectionLimit, which applies to each user.
                           type: integer
                           format: int32
                         main:
-                          description: The main user's share.
+                          description: The main user's limit.
                           type: integer
                           format: int32
                         users:
-                          description: The shares of spec.users, by name.
+                          description: The limits of spec.users, by name.
                           type: object
                           additionalProperties:
                             type: integer

@@ -74,6 +74,7 @@ import "./scenarios/reporting/progress_test.ts";
 import "./scenarios/reporting/status_test.ts";
 import "./scenarios/reporting/telemetry_test.ts";
 import "./scenarios/secrets/connection_secret_test.ts";
+import "./scenarios/secrets/max_users_test.ts";
 import "./scenarios/secrets/other_writer_test.ts";
 import "./scenarios/secrets/password_source_test.ts";
 import "./scenarios/secrets/passwords_test.ts";

@@ -14,13 +14,16 @@ spec:
   # The addresses are in the Secret, so applying this file never brings back a server that you have replaced.
   credentialsSecretRef: { name: postgres-servers }
   parameters:
-    # Keeps one application from taking all connections. Choose more than any existing or imported database uses.
-    connectionLimit: "20"
+    # The most connections of each user. Two pods with pools of ten need up to 40 during a rolling update.
+    # Choose more than any user of an existing or imported database needs.
+    connectionLimit: "40"
     # Admits your backup job and pooler to each database. Create the roles first.
     # connectRoles: backup,pgbouncer
   allowed:
     # Refuses resources that ask for more, including imports.
     sizeGb: { max: 100 }
+    # The most users that a database can have besides its main user. Each one gets the whole connectionLimit.
+    maxUsers: 2
     # The server gets only a hash of a password that a team chooses, so its own policy does not apply.
     minPasswordLength: 16
   recovery:

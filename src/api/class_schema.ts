@@ -20,6 +20,7 @@ import { ENGINE, ENGINE_VERSION, NAMESPACE } from "./formats.ts";
 import { eachItem, mapList, text, withRules } from "./rules.ts";
 import { conditionSchema, type ObjectMeta, specSchema } from "./schema.ts";
 import { tagsSchema } from "./tags.ts";
+import { MAX_USERS } from "./users.ts";
 
 const { deletionPolicy, driftPolicy, onMissing, pollInterval } = specSchema.shape;
 
@@ -97,6 +98,9 @@ const classSpecSchema = z.object({
       }),
       SIZE_RANGE,
     ).optional().describe("Allowed range of storage sizes."),
+    maxUsers: z.int().min(0).max(MAX_USERS).optional().describe(
+      "Most additional users (spec.users) of each database. A user beyond this number gets no login or Secret, and its resource reports NotAllowed. Users that a database already has keep working. Default: 8.",
+    ),
     minPasswordLength: z.int().min(1).max(255).optional().describe(
       "Fewest characters of a password in a passwordSecretRef. A shorter one is not applied, and its resource reports PasswordUnavailable. The server gets only a hash, so its own password policy does not apply. Default: no minimum.",
     ),

@@ -73,7 +73,7 @@ const userSchema = z.object({
     "What the user can do, including in tables that are created later. Owner: everything that the main user can. ReadWrite: read and change data, but not the schema. ReadOnly: read data.",
   ),
   connectionLimit: z.int32().min(1).max(999999).optional().describe(
-    "How many connections the user can have at once. They are taken from the database's connectionLimit parameter. By default, a ReadOnly user gets a tenth of that limit, and the main user and the users that can write share the rest equally. Each needs at least 1. If the database has no limit, the default is unlimited.",
+    "How many connections the user can have at once. It can lower the database's connectionLimit parameter for this user, and never raises it. Default: that parameter, or unlimited if it is not set.",
   ),
   secretRef: secretRefSchema("a hyphen and the user's name").optional()
     .describe("Options for the user's Secret, which has the same keys as the connection Secret."),
@@ -424,12 +424,12 @@ export const statusSchema = z.object({
       "Used storage as a quantity, such as 11Mi. It is rounded up, and updated when it changes by a tenth or crosses sizeGb. Set only for providers that do not enforce sizeGb.",
     ),
     connections: z.object({
-      limit: z.int32().optional().describe("The database's connectionLimit."),
-      main: z.int32().optional().describe("The main user's share."),
+      limit: z.int32().optional().describe("The database's connectionLimit, which applies to each user."),
+      main: z.int32().optional().describe("The main user's limit."),
       users: z.record(z.string(), z.int32()).meta({ maxProperties: MAX_USERS }).optional()
-        .describe("The shares of spec.users, by name."),
+        .describe("The limits of spec.users, by name."),
     }).optional().describe(
-      "How many connections the database and each of its users can have, if that is limited.",
+      "How many connections each user of the database can have, if that is limited.",
     ),
     related: z.array(z.string().max(253)).max(10).optional().describe(
       "IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.",

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ConnectionBudget } from "../api/connections.ts";
+import type { ConnectionLimits } from "../api/connections.ts";
 import { TAG } from "../api/constants.ts";
 import { firstIdOf, isImportId, isSameDatabase } from "../api/provider_id.ts";
 import type { DatabaseAccess } from "./access.ts";
@@ -260,10 +260,17 @@ export interface Configuration {
    * The entries of `tags` that came from the resource or its class, not from the operator or another tool.
    */
   readonly userTags?: Readonly<Record<string, string>> | undefined;
-  /** The connection limits that the logins have, and the class's limit. Absent if the provider sets none. */
-  readonly connections?:
-    | { readonly applied: ConnectionBudget; readonly classLimit: number | undefined }
-    | undefined;
+  /** Absent if the provider sets no connection limits. */
+  readonly connections?: {
+    /** The limits that the logins have. Undefined if they are unknown, and must be applied again. */
+    readonly applied: ConnectionLimits | undefined;
+    readonly classLimit: number | undefined;
+  } | undefined;
+  /**
+   * The names of the additional users that the database has. That includes each user with an enabled login, and
+   * those that wait for a password after an undelete, a recovery or a change of their access.
+   */
+  readonly knownUsers?: readonly string[] | undefined;
   /** The class parameters that the database does not match, keyed by parameter name. */
   readonly parameterDrift?: Readonly<Record<string, ParameterDrift>> | undefined;
   /** Changes that wait for an administrator, such as a reboot. Each is complete sentences: cause, then fix. */

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import type { ShareRequest } from "../api/connections.ts";
+import type { UserLimit } from "../api/connections.ts";
 import type { ProviderField } from "../api/provider_fields.ts";
 import type { Settings } from "../api/settings.ts";
 import type { SqlFix } from "../api/transfer.ts";
@@ -106,8 +106,8 @@ export interface CreateRequest {
   readonly deletionProtection?: boolean | undefined;
   /** The settings that the resource chose, which override the class parameters of the same names. */
   readonly settings?: Readonly<Record<string, string>> | undefined;
-  /** The additional users, for which shares of the connection limit are set aside. They get no logins yet. */
-  readonly users?: readonly ShareRequest[] | undefined;
+  /** The additional users, whose connection limits are recorded. They get no logins yet. */
+  readonly users?: readonly UserLimit[] | undefined;
   /** Creates the database from this snapshot, whose version, size and password it keeps. */
   readonly restoreFrom?: Snapshot | undefined;
   /**

@@ -82,9 +82,9 @@ export const secretMachine = setup({
      * that time.
      */
     isPublicationUnrecorded: isDue("writeSecret", isPublicationUnrecorded),
-    /** The connection Secret must be written, and the write is not backing off. */
+    /** The connection Secret must be written, allowed.maxUsers has room for its user, and the write is not backing off. */
     isSecretOutdated: isDue("writeSecret"),
-    /** The stored password must be sent to the provider, and the request is not backing off. */
+    /** The stored password must be sent to the provider, allowed.maxUsers has room for its user, and the request is not backing off. */
     isPasswordUnapplied: isDue("setPassword"),
   },
 }).createMachine({

@@ -171,10 +171,30 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["before.filter((role) => !ofOthers.includes(role))", "before"],
     test: ["tests/e2e/postgres/connect_roles_test.ts", "until the last class stops listing it"],
   },
-  "raising the main user's connection share ends no excess session of the others": {
+  "a user raises its own connection limit": {
+    file: "src/api/connections.ts",
+    edit: ["Math.min(own, limit ?? own)", "own"],
+    test: ["tests/unit/api/connections_test.ts", "never raises"],
+  },
+  "an older record's divided connection limits count as up to date": {
     file: "src/providers/sql/logins.ts",
-    edit: ["shareOf(next)! > shareOf(old)! || ", ""],
-    test: [POSTGRES, "a larger share of the connectionLimit for the main user"],
+    edit: ["isDivided ? undefined : ", ""],
+    test: ["tests/e2e/recovery/samples_test.ts", "takes over the installation"],
+  },
+  "a user beyond maxUsers gets a login": {
+    file: "src/resource/queries/allowed_users.ts",
+    edit: ["if (refused.includes(user)) return false;", ""],
+    test: ["tests/scenarios/secrets/max_users_test.ts", "blocks nothing else"],
+  },
+  "a user gets a login while the one that it replaces still has sessions": {
+    file: "src/resource/queries/allowed_users.ts",
+    edit: ["revoked.size === 0 ||", "true ||"],
+    test: ["tests/scenarios/secrets/max_users_test.ts", "until its sessions"],
+  },
+  "a recovery trusts a Secret that names a user beyond maxUsers": {
+    file: "src/providers/postgres/recovery/plan.ts",
+    edit: ["knownUsersIn(record)", "knownUsersIn({ users })"],
+    test: ["tests/e2e/recovery/max_users_test.ts", "maxUsers"],
   },
   "a mutation trusts the watch cache": {
     file: "src/actor/guarded_mutation.ts",

@@ -171,6 +171,7 @@ export const INVALID_CLASSES: readonly Case[] = [
     min: "1 day",
     max: "2d",
   }]),
+  ...allowed("maxUsers", [-1, 9, "2"]),
   ...allowed("minPasswordLength", [0, 256, "12"]),
   ...allowed("minRotationInterval", NOT_DURATIONS),
   ...allowed("engines", [["post gres"], "postgres"]),

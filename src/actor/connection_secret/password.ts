@@ -13,14 +13,13 @@ import {
   type EnabledLogin,
   isSameLogin,
   LOGIN_FAILED,
-  type PasswordRequest,
   ProviderError,
 } from "../../providers/provider.ts";
 import { normalize } from "../../resource/conditions/condition.ts";
 import { storedCondition } from "../../resource/conditions/condition.ts";
 import { causeThen } from "../../resource/conditions/provider_failure.ts";
 import { type Context, forSecret } from "../../resource/context.ts";
-import { planConnections } from "../../resource/model/connections.ts";
+import { desiredLimits } from "../../resource/model/connections.ts";
 import { desiredSpec, isManaged } from "../../resource/model/spec.ts";
 import {
   bindingOf,
@@ -30,6 +29,7 @@ import {
   secretName,
   sharedPasswordWarning,
 } from "../../resource/model/users.ts";
+import { isUserAllowed, usersToRecord } from "../../resource/queries/allowed_users.ts";
 import {
   desiredRevision,
   enabledLogin,
@@ -44,7 +44,6 @@ import { presentDatabase } from "../../resource/queries/observation.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import { quote } from "../../util/text.ts";
 import { type OperationEnv, type OperationRun } from "../env.ts";
-import { withShareWarning } from "../exceeded_shares.ts";
 import { guardedMutation } from "../guarded_mutation.ts";
 import { precondition } from "../preconditions.ts";
 import { emit } from "../status/events.ts";
@@ -183,6 +182,7 @@ export function setPassword(run: OperationRun): Promise<void> {
     // rewrite it before its password is applied.
     const ctx = currentContext(run);
     precondition("secretUnchanged", isSecretInSync(ctx));
+    precondition("stillWanted", isUserAllowed(ctx));
     const rotates = pendingSecret(ctx) !== undefined;
     const login = secret.user !== undefined || alternate
       ? loginOf(ctx.object, secret.user, alternate)
@@ -197,10 +197,13 @@ export function setPassword(run: OperationRun): Promise<void> {
     }
     const { username } = chosenNames(ctx.object.spec).find(({ user }) => user === secret.user) ?? {};
     const request = { password, ...(login && { login }), ...(username && !alternate && { username }) };
-    const updated = await mutation.setPassword(
-      id,
-      withShareWarning(run, { ...request, ...limitsFor(ctx, database) }),
-    );
+    // The limits go with the password, so that no login works before it has its limit.
+    const connections = desiredLimits(desiredSpec(ctx.object), database);
+    const updated = await mutation.setPassword(id, {
+      ...request,
+      ...(connections && { connections }),
+      ...usersToRecord(ctx, secret.user),
+    });
     await checkImport(run, priority, updated);
     if (ctx.secret.suspect && !rotates) {
       const refusal = await refusalOf(run, stored, priority);
@@ -221,18 +224,6 @@ export function setPassword(run: OperationRun): Promise<void> {
     const note = sharedPasswordWarning(ctx.object, secret.user);
     if (note) emit(env, ctx.object, { type: "Warning", reason: "PasswordShared", action: "Bind", note });
   });
-}
-
-/** Returns the limits to apply with a password, so that no login works before it has its share. Throws if it has none. */
-function limitsFor(
-  { object, secret: { user } }: Context,
-  database: Database,
-): Pick<PasswordRequest, "connections"> {
-  const { budget, refusal } = planConnections(desiredSpec(object), database);
-  if (budget === undefined) return {};
-  const hasShare = user === undefined || budget.users.some(({ name }) => name === user);
-  if (refusal !== undefined && !hasShare) throw new OperationError("rejected", refusal);
-  return { connections: budget };
 }
 
 /** Disables the login that the Secret no longer refers to. The operation is idempotent. */

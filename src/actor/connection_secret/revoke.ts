@@ -6,6 +6,7 @@
 import type { Context } from "../../resource/context.ts";
 import { isManaged } from "../../resource/model/spec.ts";
 import { grantedAccess } from "../../resource/model/users.ts";
+import { usersToRecord } from "../../resource/queries/allowed_users.ts";
 import { revokedLogins, revokedSecrets } from "../../resource/queries/logins.ts";
 import type { OperationRun } from "../env.ts";
 import { guardedMutation, requireUnchanged } from "../guarded_mutation.ts";
@@ -23,14 +24,15 @@ export async function revokeUsers(run: OperationRun): Promise<void> {
   const isWanted = (ctx: Context) => isManaged(ctx.object);
   await guardedMutation(run, { priority: "urgent", isWanted }, async (mutation) => {
     const { id } = await mutation.readOwned();
-    const logins = revokedLogins(run.stores.context());
+    const ctx = run.stores.context();
+    const logins = revokedLogins(ctx);
     if (logins.length === 0) return;
     // Include both logins of each user. One that a rotation disabled earlier can still have sessions.
     const pairs = new Map(logins.map(({ user, access }) => [`${user}/${access}`, { user, access }]));
     const both = [...pairs.values()].flatMap((pair) =>
       [false, true].map((alternate) => ({ ...pair, alternate }))
     );
-    await mutation.disableLogins(id, { logins: both, endSessions: true });
+    await mutation.disableLogins(id, { logins: both, endSessions: true, ...usersToRecord(ctx) });
     emitLoginDisabled(run, logins);
   });
 

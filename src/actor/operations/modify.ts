@@ -15,7 +15,6 @@ import { countAttempts, partsOf } from "../../resource/model/update_attempts.ts"
 import { classLimit } from "../../resource/queries/suspension.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import { type OperationRun, timestamp } from "../env.ts";
-import { withShareWarning } from "../exceeded_shares.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
 import { precondition } from "../preconditions.ts";
 import { emit } from "../status/events.ts";
@@ -90,7 +89,7 @@ async function sendAny(mutation: Mutation, database: Database, change: Change): 
   for (const part of parts.length > 1 ? [change, ...parts] : parts) {
     try {
       const request = modifyRequestOf(part, desiredSpec(mutation.run.ctx.object), database);
-      await mutation.update(database.id, withShareWarning(mutation.run, request));
+      await mutation.update(database.id, request);
       return part;
     } catch (error) {
       if (!(error instanceof ProviderError && error.retryByField)) throw error;

@@ -59,6 +59,6 @@ export function databaseFields({ spec, status = {} }: ExternalDatabase): Field[]
 export function connectionFields({ status: { observed } = {} }: ExternalDatabase): Field[] {
   if (observed?.connections === undefined) return [];
   const { main = "unlimited", users = {} } = observed.connections;
-  const shares = Object.entries({ "<main>": main, ...users }).map(([user, share]) => `${user} ${share}`);
-  return [["Limits:", `${shares.join(", ")} connections`]];
+  const limits = Object.entries({ "<main>": main, ...users }).map(([user, limit]) => `${user} ${limit}`);
+  return [["Limits:", `${limits.join(", ")} connections`]];
 }

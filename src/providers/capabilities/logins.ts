@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ConnectionBudget } from "../../api/connections.ts";
+import type { ConnectionLimits } from "../../api/connections.ts";
 import type { Login } from "../access.ts";
 import type { CallOptions } from "../call.ts";
 import type { Database } from "../database.ts";
@@ -17,27 +17,20 @@ export interface LoginCredentials {
 /** The code of an error that shows that a login does not work, but not that its credentials are wrong. */
 export const LOGIN_FAILED = "LoginFailed";
 
-/** A user that had more open sessions than its share when the connection limits changed. */
-export interface ExceededShare {
-  /** Absent for the main user. */
-  readonly user: string | undefined;
-  readonly sessions: number;
-  readonly share: number;
-}
-
 /** The part of a request that changes connection limits. */
 export type LimitRequest = {
   /** The connection limits to give all logins. By default, they stay as they are. */
-  readonly connections?: ConnectionBudget | undefined;
-  /**
-   * Called if the limits have changed and some shares are exceeded. `ended` says whether the excess sessions were
-   * ended. It is not part of the response, because the limits stay even if the rest of the request fails.
-   */
-  readonly onExceeded?: ((shares: readonly ExceededShare[], ended: boolean) => void) | undefined;
+  readonly connections?: ConnectionLimits | undefined;
+};
+
+/** The part of a request that records a database's users. */
+export type UsersRequest = {
+  /** The next value of `configuration.knownUsers`. By default, it stays as it is. */
+  readonly knownUsers?: readonly string[] | undefined;
 };
 
 /** A request to set a password. The connection limits are applied first. */
-export type PasswordRequest = LimitRequest & {
+export type PasswordRequest = LimitRequest & UsersRequest & {
   /** Never logged. */
   readonly password: string;
   /** Only for a database that reports `access.logins`. @default MAIN_LOGIN */
@@ -50,7 +43,7 @@ export type PasswordRequest = LimitRequest & {
 };
 
 /** A request to disable logins. */
-export interface DisableRequest {
+export interface DisableRequest extends UsersRequest {
   readonly logins: readonly Login[];
   /** Also ends their sessions, even if they were disabled earlier. Not set when a rotation's overlap ends. */
   readonly endSessions?: boolean | undefined;

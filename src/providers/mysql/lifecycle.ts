@@ -12,7 +12,7 @@
  * @module
  */
 import { randomUUID } from "node:crypto";
-import { budgetOf } from "../../api/connections.ts";
+import { limitsOf } from "../../api/connections.ts";
 import { TAG } from "../../api/constants.ts";
 import { messageOf } from "../../util/text.ts";
 import type {
@@ -28,7 +28,16 @@ import type {
   UpdateRequest,
 } from "../provider.ts";
 import { MAIN_LOGIN, patched, ProviderError } from "../provider.ts";
-import { budgetFields, enabledIn, formerSlots, loginsIn, numberOf, SLOTS, withLogin } from "../sql/logins.ts";
+import {
+  enabledIn,
+  formerSlots,
+  limitFields,
+  loginsIn,
+  numberOf,
+  SLOTS,
+  withKnownUsers,
+  withLogin,
+} from "../sql/logins.ts";
 import { type DatabaseId, DEFAULT_PREFIX, formatId, nameTaken } from "../sql/names.ts";
 import { formatRecord } from "../sql/record.ts";
 import {
@@ -207,7 +216,7 @@ export class Lifecycle {
 
   /** Sets a login's password, and gives all logins their connection limits. */
   async setPassword(
-    { password, login = MAIN_LOGIN, username, ...limits }: PasswordRequest,
+    { password, login = MAIN_LOGIN, username, ...request }: PasswordRequest,
   ): Promise<Database> {
     const change = await this.#beginChange();
     const { database, record: stored } = change;
@@ -220,7 +229,7 @@ export class Lifecycle {
       throw await this.server.lacksPrivileges(this.session, this.id.name, "CannotGrant");
     };
     if (adopted) await refuseOtherDefiners(this.#users, stored, login, username).catch(explain);
-    let record = await this.#users.limit(stored, limits);
+    let record = await this.#users.limit(stored, request);
     // The next steps can fail, and the record must say which limits the logins have.
     if (record !== stored) await this.#save(record);
     record = withoutIdleHolder(record, { login, username }, (n) => userOf(record, n));
@@ -230,7 +239,7 @@ export class Lifecycle {
     if (isNew) record = await withNames(this.session, record);
     if (username !== undefined) record = await this.#users.name(record, n, { ...login, username }, isNew);
     // Save first, so that the record lists every user that can log in, even after a crash.
-    await this.#commit(change, record);
+    await this.#commit(change, withKnownUsers(record, request));
     await this.#users.enable(record, n, await this.#users.hashFor(record, n, password)).catch(explain);
     return await this.#result();
   }
@@ -242,7 +251,7 @@ export class Lifecycle {
     if (change.record === undefined) throw this.#unmanaged();
     const record = await this.#users.disable(change.record, request);
     // Save last, so that the record lists every user that can log in, even after a crash.
-    await this.#commit(change, record);
+    await this.#commit(change, withKnownUsers(record, request));
     return await this.#result();
   }
 
@@ -402,7 +411,7 @@ export class Lifecycle {
       passwordHash: this.#users.hash(request.password),
       request: requestDigest(request),
       charset,
-      ...budgetFields(budgetOf(request, server.options.connectionLimit)),
+      ...limitFields(limitsOf(request, server.options.connectionLimit)),
       server: this.id.server,
       ...(this.id.derived === undefined ? {} : { derived: this.id.derived, marked: true }),
       // `finishCreate` does not know the chosen name, and so leaves the login to the next password change.

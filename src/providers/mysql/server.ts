@@ -57,7 +57,7 @@ export interface ServerOptions extends PoolOptions, Charset, UsernameParameters 
   readonly clock: Clock;
   /** The prefix of every new database's name, from the class's parameters. @default "db_" */
   readonly prefix?: string | undefined;
-  /** The class parameter that limits the concurrent connections of each database. */
+  /** The class parameter that limits the concurrent connections of each user. */
   readonly connectionLimit?: number | undefined;
   /** Whether to keep connections open for the time when a server is full. @default false */
   readonly keepsConnections?: boolean | undefined;

@@ -10,17 +10,15 @@ import { printable } from "../classify.ts";
 import {
   allLogins,
   enabledIn,
-  exceededShares,
   isAlternate,
   limitOf,
   loginsIn,
   noticeOf,
   otherLogin,
-  raisesShare,
   slotOf,
   SLOTS,
   userAt,
-  withBudget,
+  withLimits,
   withoutLogins,
 } from "../sql/logins.ts";
 import { askToRun } from "../sql/servers.ts";
@@ -161,8 +159,8 @@ export class Users {
     const user = userOf(record, n);
     await refuseMoved(this.session, [user]); // A new account would hide the moved one.
     if (slotOf(n) > 0 && isAlternate(n)) await this.reserve(userOf(record, otherLogin(n))); // See `clear`.
-    const share = limitOf(record, n);
-    const limit = share === undefined ? "" : ` WITH MAX_USER_CONNECTIONS ${share}`;
+    const max = limitOf(record, n);
+    const limit = max === undefined ? "" : ` WITH MAX_USER_CONNECTIONS ${max}`;
     const definition = `${this.#definition(user, hash, this.server.usersRequireTls)}${limit} ACCOUNT UNLOCK`;
     const created = await this.#change(user, `CREATE USER ${definition}`, "user");
     const { access } = userAt(record, n);
@@ -170,26 +168,14 @@ export class Users {
     if (!created) await this.#change(user, `ALTER USER ${definition}`);
   }
 
-  /** Gives every login, enabled or not, its share of the budget. Returns the record to store. */
-  async limit(before: DatabaseRecord, { connections, onExceeded }: LimitRequest): Promise<DatabaseRecord> {
-    const record = withBudget(before, connections);
+  /** Gives every login, enabled or not, its connection limit. Returns the record to store. */
+  async limit(before: DatabaseRecord, { connections }: LimitRequest): Promise<DatabaseRecord> {
+    const record = withLimits(before, connections);
     if (record === undefined) return before;
-    const users = loginsOf(record);
-    for (const [n, user] of users.entries()) {
+    for (const [n, user] of loginsOf(record).entries()) {
       const limit = `WITH MAX_USER_CONNECTIONS ${limitOf(record, n) ?? 0}`;
       await this.#change(user, `ALTER USER ${account(user)} ${limit}`, "unusableUser");
     }
-    const ends = raisesShare(before, record);
-    // A limit that ends no session must apply even if the operator has lost the privilege to see them.
-    const open = ends ? await this.#sessions(users) : await this.#visibleSessions(users);
-    const sessionsOf = (n: number) =>
-      open.filter(({ user }) => user === users[n]).toSorted((a, b) => a.id - b.id);
-    if (ends) {
-      const excess = users.flatMap((_, n) => sessionsOf(n).slice(limitOf(record, n)));
-      for (const { id } of excess) await kill(this.session, id, "noSession");
-    }
-    const exceeded = exceededShares(record, (n) => sessionsOf(n).length);
-    if (exceeded.length > 0) onExceeded?.(exceeded, ends);
     return record;
   }
 
@@ -355,10 +341,6 @@ export class Users {
   /** Returns the sessions of these users, and those whose default database is this one. */
   async #sessions(users: readonly string[]) {
     await this.session.query(REQUIRE_PROCESS);
-    return await this.#visibleSessions(users);
-  }
-
-  async #visibleSessions(users: readonly string[]) {
     const ofUsers = users.length === 0 ? "" : `OR user IN (${users.map(literal)})`;
     return await this.session.query<{ id: number; user: string }>(
       `SELECT id AS id, user AS user FROM information_schema.processlist

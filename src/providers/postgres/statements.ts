@@ -325,13 +325,6 @@ export function endBlockers(pid: number, { once = false } = {}): string {
   return terminate(sessions(`pid IN (${blockers}) AND ${IS_CREATED("usename")}`), String(once));
 }
 
-/** Ends the sessions that these roles have beyond their connection limits. Each role must have a limit. */
-export function endExcessSessions(roles: readonly string[]): string {
-  const numbered = `SELECT pid, rolconnlimit, row_number() OVER (PARTITION BY usesysid ORDER BY pid) AS n
-    FROM pg_stat_activity JOIN pg_roles ON oid = usesysid WHERE rolname IN (${roles.map(literal)})`;
-  return terminate(sessions(`pid IN (SELECT pid FROM (${numbered}) numbered WHERE n > rolconnlimit)`));
-}
-
 /** Rolls back a prepared transaction. Only its owner may, and only in its database. */
 export function rollBackPrepared(gid: string): string {
   return `ROLLBACK PREPARED ${literal(gid)}`;

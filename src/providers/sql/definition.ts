@@ -8,7 +8,7 @@ import { IDENTITY, isEndpoint, isHost, isPort, serversIn, SSL_MODES } from "../.
 import { ClassError, type ClassRequest } from "../definition.ts";
 import type { ServerListOptions } from "./server_list.ts";
 
-/** The class parameter that limits the connections to each database. */
+/** The class parameter that limits the connections of each user. */
 export const connectionLimit = z.string().regex(/^[1-9]\d{0,5}$/, "must be a number from 1 to 999999")
   .transform(Number).optional();
 

@@ -10,7 +10,7 @@
  * @module
  */
 import * as z from "zod";
-import { budgetOf, type ConnectionBudget, shareOf } from "../../api/connections.ts";
+import { type ConnectionLimits, limitOfUser, limitsOf } from "../../api/connections.ts";
 import { ACCESS_LEVELS, MAX_USERS } from "../../api/users.ts";
 import { equal } from "../../util/equal.ts";
 import { messageOf } from "../../util/text.ts";
@@ -19,10 +19,10 @@ import {
   type Configuration,
   type DisableRequest,
   type EnabledLogin,
-  type ExceededShare,
   type Login,
   LOGIN_FAILED,
   ProviderError,
+  type UsersRequest,
 } from "../provider.ts";
 
 /** The number of slots besides the main user's. */
@@ -43,9 +43,9 @@ const shape = z.object({
   lastSlot: z.int().optional(),
   /** What a removed `Owner` may have left behind. It is reported until the main user gets a password. */
   notice: z.string().optional(),
-  /** The database's connection limit, as it was last divided among the logins. */
+  /** The connection limit of each user, as it was last applied. */
   connectionLimit: z.int().min(1).optional(),
-  /** The shares that the additional users asked for at that time. */
+  /** The additional users that asked for their own limit at that time. */
   shares: z.array(
     z.looseObject({
       name: z.string(),
@@ -53,6 +53,10 @@ const shape = z.object({
       connectionLimit: z.int().min(1).optional(),
     }),
   ).optional(),
+  /** Absent if an earlier version divided `connectionLimit` among the main user and those in `shares`. */
+  limitsPerUser: z.boolean().optional(),
+  /** The names of the additional users that have had a login, and were not removed. */
+  knownUsers: z.array(z.string()).readonly().optional(),
 });
 
 /** The fields of a record that describe its logins. */
@@ -125,63 +129,59 @@ export function configurationOf(
     settings: connectionLimit === undefined
       ? settings
       : { ...settings, connectionLimit: { actual: `${connectionLimit}` } },
-    connections: { applied: budgetIn(record), classLimit },
+    connections: { applied: appliedLimits(record), classLimit },
+    knownUsers: knownUsersIn(record),
   };
 }
 
-function budgetIn({ connectionLimit, shares }: LoginRecord): ConnectionBudget {
-  return budgetOf({ users: shares }, connectionLimit);
+/** Returns {@linkcode Configuration.knownUsers}. */
+export function knownUsersIn(
+  record: LoginRecord & { readonly grantedUsers?: readonly string[] | undefined },
+): string[] {
+  // An older record names its users in PostgreSQL's `grantedUsers`, or else in its slots.
+  const recorded = record.knownUsers ?? record.grantedUsers?.map((label) => label.split("/")[0]) ??
+    record.users?.map(({ user }) => user) ?? [];
+  const enabled = enabledIn(record).map((n) => userAt(record, n).user);
+  return [...new Set([...recorded, ...enabled])].flatMap((name) => name || []);
 }
 
-/** Returns the fields that record a budget. */
-export function budgetFields({ limit, users }: ConnectionBudget): LoginRecord {
-  return {
-    connectionLimit: limit,
-    shares: users.length === 0 ? undefined : users.map((user) => ({ ...user })),
-  };
+/** Returns the record with the users that a request names, if it names any. */
+export function withKnownUsers<T extends LoginRecord>(record: T, { knownUsers }: UsersRequest): T {
+  return knownUsers === undefined ? record : { ...record, knownUsers };
 }
 
-/** Returns the record with another budget, or `undefined` if there is nothing to change. */
-export function withBudget<T extends LoginRecord>(
+function limitsIn({ connectionLimit, shares }: LoginRecord): ConnectionLimits {
+  return limitsOf({ users: shares }, connectionLimit);
+}
+
+/** Returns the limits that the logins have, or `undefined` if an earlier version divided the limit among them. */
+function appliedLimits(record: LoginRecord): ConnectionLimits | undefined {
+  const { connectionLimit, shares, limitsPerUser } = record;
+  const isDivided = connectionLimit !== undefined && shares !== undefined && !limitsPerUser;
+  return isDivided ? undefined : limitsIn(record);
+}
+
+/** Returns the fields that record connection limits. */
+export function limitFields({ limit, users }: ConnectionLimits): LoginRecord {
+  const shares = users.length === 0 ? undefined : users.map((user) => ({ ...user }));
+  return { connectionLimit: limit, shares, limitsPerUser: shares && true };
+}
+
+/** Returns the record with other connection limits, or `undefined` if there is nothing to change. */
+export function withLimits<T extends LoginRecord>(
   record: T,
-  budget: ConnectionBudget | undefined,
+  limits: ConnectionLimits | undefined,
 ): T | undefined {
-  if (budget === undefined || equal(budget, budgetIn(record))) return undefined;
-  return { ...record, ...budgetFields(budget) };
+  if (limits === undefined || equal(limits, appliedLimits(record))) return undefined;
+  return { ...record, ...limitFields(limits) };
 }
 
-/** Returns the connection limit of login `n`, if it has one. Both logins of a user get its whole share. */
+/** Returns the connection limit of login `n`, if it has one. Both logins of a user get its whole limit. */
 export function limitOf(record: LoginRecord, n: number): number | undefined {
   const { user } = userAt(record, n);
   const isRemoved = slotOf(n) > 0 && user === undefined;
   if (isRemoved) return record.connectionLimit === undefined ? undefined : 1;
-  return shareOf(budgetIn(record), user);
-}
-
-/**
- * Returns whether a user of a limited database gets a new or larger share. The sessions beyond each share must then
- * end. A server checks a limit only at login, so a tenant could otherwise fill a share, pass it on and fill it again.
- */
-export function raisesShare(before: LoginRecord, after: LoginRecord): boolean {
-  const [old, next] = [budgetIn(before), budgetIn(after)];
-  if (old.limit === undefined || next.limit === undefined) return false;
-  const had = (user: string) => old.users.some(({ name }) => name === user) ? shareOf(old, user)! : 0;
-  return shareOf(next)! > shareOf(old)! || next.users.some(({ name }) => shareOf(next, name)! > had(name));
-}
-
-/**
- * Returns the users that have a login with more sessions than their share. It omits users that are being removed.
- *
- * @param sessionsOf Returns the number of open sessions of login `n`.
- */
-export function exceededShares(record: LoginRecord, sessionsOf: (n: number) => number): ExceededShare[] {
-  const budget = budgetIn(record);
-  return [undefined, ...budget.users.map(({ name }) => name)].flatMap((user) => {
-    const logins = allLogins(record.users?.length)
-      .filter((n) => user === undefined ? slotOf(n) === 0 : userAt(record, n).user === user);
-    const [sessions, share] = [Math.max(0, ...logins.map(sessionsOf)), shareOf(budget, user)];
-    return share !== undefined && sessions > share ? [{ user, sessions, share }] : [];
-  });
+  return limitOfUser(limitsIn(record), user);
 }
 
 /** Returns a login's number, or `undefined` if its user has no slot. */

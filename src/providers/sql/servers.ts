@@ -4,7 +4,6 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import { budgetOf, sharesProblem } from "../../api/connections.ts";
 import type { ServerAddress, SslMode, UrlFormat } from "../../api/server_list.ts";
 import { hostOf, isLoopback } from "../../util/address.ts";
 import { type Clock, LONG_AGO } from "../../util/clock.ts";
@@ -305,8 +304,6 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
 /** Options for {@linkcode ServerSet}. */
 export interface ServerSetOptions<S> extends ServerListOptions {
   readonly format: UrlFormat;
-  /** The class's limit on the connections of each database. */
-  readonly connectionLimit?: number | undefined;
   /** See {@linkcode ServerStatus.rebuildsRecords}. */
   readonly rebuildRecords?: boolean | undefined;
   /** Timeout of each call. */
@@ -401,8 +398,6 @@ export class ServerSet<S extends SqlServer> {
     const outage = problemOf(listed.filter(({ spare }) => !spare));
     const validate = (spec: NewSpec, className: string) => {
       checkNames?.(spec);
-      const unfit = sharesProblem(budgetOf(spec, this.options.connectionLimit));
-      if (unfit !== undefined) throw new ProviderError("rejected", unfit, { code: "InvalidParameter" });
       // An unusable server may come back with any version.
       if (!releases.some((each) => fits(each, spec)) && standIns(listed, spec).length === 0) {
         throw outage ?? closedStandIn(listed, spec) ?? noServer(`Class ${className}`, releases, spec);

@@ -21,6 +21,7 @@ import {
   sharedPasswordWarning,
 } from "../model/users.ts";
 import { isOtherAccount } from "../queries/account.ts";
+import { maxUsers, refusedUsers } from "../queries/allowed_users.ts";
 import {
   awaitsSource,
   enabledLogin,
@@ -78,9 +79,31 @@ export function readiness(ctx: Context, otherwise: ConditionValue, periodMs = po
     endpointProblem(ctx) ?? readOnlyServer(ctx) ?? ready;
 }
 
+/** Returns the Secrets of all users but those beyond `allowed.maxUsers`, for which nothing waits. */
+function allowedSecrets(ctx: Context): Context["secrets"] {
+  const refused = refusedUsers(ctx);
+  return ctx.secrets.filter(({ user }) => user === undefined || !refused.includes(user));
+}
+
+function tooManyUsers(ctx: Context): ConditionValue | undefined {
+  const refused = refusedUsers(ctx);
+  if (refused.length === 0) return undefined;
+  const names = refused.map((name) => quote(name)).join(", ");
+  const [subject, pronoun] = refused.length === 1
+    ? [`User ${names} gets`, "it"]
+    : [`Users ${names} get`, "them"];
+  return no(
+    "NotAllowed",
+    `${subject} no login, because class ${quote(ctx.view.class.name)} sets allowed.maxUsers to ${
+      maxUsers(ctx)
+    }. ` +
+      `Remove ${pronoun} from spec.users, or ask an administrator to raise that limit.`,
+  );
+}
+
 /** Returns why one of `spec.users` cannot log in with its Secret, if one cannot. */
 function userSecretCondition(ctx: Context, otherwise?: ConditionValue): ConditionValue | undefined {
-  return ctx.secrets.filter(({ user }) => user !== undefined)
+  return allowedSecrets(ctx).filter(({ user }) => user !== undefined)
     .map((secret) => secretCondition(forSecret(ctx, secret), otherwise))
     .find((problem) => problem !== undefined);
 }
@@ -234,7 +257,8 @@ export function inSyncCondition(ctx: Context): ConditionValue {
     );
   }
   const problem = dataInDoubt(ctx) ?? classLimit(ctx) ?? secretFailure(ctx) ?? full ??
-    sourceProblem(ctx) ?? userSecretCondition(ctx) ?? nothingToRotate(ctx) ?? incompleteImport(ctx);
+    sourceProblem(ctx) ?? userSecretCondition(ctx) ?? nothingToRotate(ctx) ?? incompleteImport(ctx) ??
+    tooManyUsers(ctx);
   if (problem !== undefined) return problem;
   const adjusted = adjustedDuration(object);
   return adjusted === undefined ? synced(ctx) : no("NotAllowed", adjusted);
@@ -279,7 +303,7 @@ export function passwordUnavailable(ctx: Context): ConditionValue {
 
 /** After a restart, the stored condition applies until each source has been read again. */
 function sourceProblem(ctx: Context): ConditionValue | undefined {
-  const users = ctx.secrets.filter(({ user }) => passwordSourceOf(ctx.object, user))
+  const users = allowedSecrets(ctx).filter(({ user }) => passwordSourceOf(ctx.object, user))
     .map((secret) => forSecret(ctx, secret));
   const failing = users.find((each) => sourceRead(each)?.problem !== undefined);
   if (failing !== undefined) return passwordUnavailable(failing);

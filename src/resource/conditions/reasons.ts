@@ -349,7 +349,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "The class does not allow what the spec asks for, or the source in `spec.restoreFrom.database` cannot be copied.",
     operator:
-      "Does not create or update the database. An existing database keeps running. If only `recoveryWindow` or `rotation.interval` is out of range, the operator works as usual with the nearest allowed value.",
+      "Does not create or update the database. An existing database keeps running. If only `recoveryWindow` or `rotation.interval` is out of range, the operator works as usual with the nearest allowed value. A user beyond `allowed.maxUsers` gets no login or Secret, and blocks nothing else.",
     user: "Follow the message: edit the spec, or ask an administrator to change the class.",
     commands: [`kubectl edit edb orders ${OWN_FIELD_MANAGER}`],
   },

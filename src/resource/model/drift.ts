@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { formatBudget, isLimited } from "../../api/connections.ts";
+import { formatLimits, isLimited } from "../../api/connections.ts";
 import { TAG } from "../../api/constants.ts";
 import { originOf, parseOrigin } from "../../api/copy.ts";
 import { isSameEngine, majorVersionParts } from "../../api/engines.ts";
@@ -12,7 +12,7 @@ import type { Database, UpdateRequest } from "../../providers/provider.ts";
 import { isSameSetting } from "../../providers/setting_aliases.ts";
 import { equal } from "../../util/equal.ts";
 import { quote } from "../../util/text.ts";
-import { planConnections } from "./connections.ts";
+import { desiredLimits } from "./connections.ts";
 import { matchVersion } from "./versions.ts";
 
 /** A change that can be sent to a provider. */
@@ -236,7 +236,7 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
 /** Prefix that distinguishes parameters from spec fields in drift reports. */
 const PARAMETER = "parameters.";
 
-/** The field of a database's connection limit and its shares. */
+/** The field of a database's connection limits. */
 const LIMIT = `${PARAMETER}connectionLimit` as const;
 
 /** Returns the part of a change that limits connections. It protects other tenants, so no policy holds it back. */
@@ -247,16 +247,16 @@ export function limitIn(change: Change): Change | undefined {
 
 /** Returns the comparison of the connection limits, if the database has or should have any. */
 function comparedLimit(spec: Partial<ExternalDatabaseSpec>, database: Observed): ComparedField | undefined {
-  const { budget } = planConnections(spec, database);
+  const limits = desiredLimits(spec, database);
   const applied = database.configuration?.connections?.applied;
-  if (budget === undefined || applied === undefined) return undefined;
-  if (!isLimited(budget) && !isLimited(applied)) return undefined;
-  const desired = formatBudget(budget);
+  if (limits === undefined) return undefined;
+  if (!isLimited(limits) && applied !== undefined && !isLimited(applied)) return undefined;
+  const desired = formatLimits(limits);
   // A database without logins gets its limits with its first password.
-  const differs = !equal(budget, applied) && database.access?.logins?.length !== 0;
+  const differs = !equal(limits, applied) && database.access?.logins?.length !== 0;
   return {
     desired,
-    observed: () => formatBudget(applied),
+    observed: () => applied === undefined ? "a limit for all users together" : formatLimits(applied),
     compare: () => differs ? { change: { [LIMIT]: desired } } : undefined,
   };
 }
@@ -320,7 +320,7 @@ export function modifyRequestOf(
   spec: ExternalDatabaseSpec,
   database: Observed,
 ): UpdateRequest {
-  const connections = limitIn(change) && planConnections(spec, database).budget;
+  const connections = limitIn(change) && desiredLimits(spec, database);
   return {
     ...change,
     ...(tags && { userTags: tags }),

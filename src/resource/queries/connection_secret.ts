@@ -41,6 +41,7 @@ import {
   secretRef,
 } from "../model/users.ts";
 import { inheritedEffectsEndAt, type View } from "../view.ts";
+import { isUserAllowed, refusedUsers } from "./allowed_users.ts";
 import { fromWallTime, updateSettlesAt } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
 import { sourceDueAt, sourceRead } from "./password_source.ts";
@@ -307,6 +308,8 @@ export function bindingStatus(ctx: Context): Binding | undefined {
   const ours = secret?.kind === "ours" ? secret : undefined;
   const name = ours?.name ?? before?.name ?? (pendingSecret(ctx) && secretName(object, user));
   if (name === undefined) return undefined;
+  // A refused user can have a Secret from before a recovery, which no longer works.
+  if (user !== undefined && refusedUsers(ctx).includes(user)) return { name };
   const revision = appliedRevision(ctx);
   const id = revision === undefined ? before?.id : object.status?.providerId;
   return {
@@ -419,11 +422,11 @@ export function ownedDatabase(ctx: Context): Database | undefined {
 }
 
 /**
- * Like `ownedDatabase`, but also requires that the operator sets the password and that the Secret's name is
- * valid.
+ * Like `ownedDatabase`, but also requires that the operator sets the password, that the class allows the user, and
+ * that the Secret's name is valid.
  */
 function boundDatabase(ctx: Context): Database | undefined {
-  return takesPassword(ctx) && secretName(ctx.object, ctx.secret.user) !== undefined
+  return takesPassword(ctx) && isUserAllowed(ctx) && secretName(ctx.object, ctx.secret.user) !== undefined
     ? ownedDatabase(ctx)
     : undefined;
 }

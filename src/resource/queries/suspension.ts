@@ -22,7 +22,6 @@ import {
   notAllowed,
   UNRESOLVED_CLASS,
 } from "../model/class.ts";
-import { planConnections } from "../model/connections.ts";
 import { policiesOf } from "../model/policies.ts";
 import { hasFinalizer, isNew, mayOwnDatabase } from "../model/resource.ts";
 import {
@@ -87,14 +86,7 @@ export function classLimit(ctx: Context): ConditionValue | undefined {
     ? { ...object, spec: { ...object.spec, providerId: undefined } }
     : object;
   const problem = notAllowed(judged, view);
-  return problem === undefined ? refusedShares(ctx) : no("NotAllowed", problem);
-}
-
-function refusedShares(ctx: Context): ConditionValue | undefined {
-  const database = presentDatabase(ctx);
-  if (database === undefined || specProblem(ctx.object) !== undefined) return undefined;
-  const { refusal } = planConnections(desiredSpec(ctx.object), database);
-  return refusal === undefined ? undefined : no("InvalidSpec", refusal);
+  return problem === undefined ? undefined : no("NotAllowed", problem);
 }
 
 /** Returns whether a new resource uses `spec.providerId` only to get back a database that was created for its tenant. */

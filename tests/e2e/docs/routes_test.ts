@@ -143,7 +143,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     const [createRoles] = (await blockWith(PRODUCTION, "CREATE ROLE")).split("kubectl apply");
     await reader.run(`ADMIN_URI='${newer.url}'\n${createRoles}true`);
     await reader.follow(PRODUCTION, "Add a server");
-    assertEquals(await reader.query("SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user"), "20");
+    assertEquals(await reader.query("SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user"), "40");
 
     await files.uncomment("values", "serviceMonitor", "prometheusRule", "grafanaDashboard");
     assertStringIncludes(

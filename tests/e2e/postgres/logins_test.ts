@@ -118,9 +118,9 @@ test("an adopted database gets limited logins, and its owner keeps working", asy
     await owner!.sql("INSERT INTO t VALUES (1)");
   }
   assertEquals(await reader.sql("TABLE t"), [{ n: 1 }]);
-  for (const client of [alternate, reader]) {
+  for (const [client, rolconnlimit] of [[alternate, 14], [reader, 7]] as const) {
     const limit = await client.sql("SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user");
-    assertEquals(limit, [{ rolconnlimit: 7 }]);
+    assertEquals(limit, [{ rolconnlimit }]);
   }
   await dropImport(f.provider, id, (text) => sql(server, text));
   assertEquals(await f.leftovers(), ["role legacy"]);

@@ -1,9 +1,11 @@
-/** `connectionLimit` bounds a database, and the operator can still act on a full server. */
+/** `connectionLimit` and `allowed.maxUsers` bound a database, and the operator can still act on a full server. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { delay } from "@std/async";
+import { parse } from "yaml";
 import { IDLE_SECONDS } from "../../../src/providers/sql/call.ts";
 import { equal } from "../../../src/util/equal.ts";
 import type { Subject, Tests } from "../../contract/provider/sql/subject.ts";
+import { ROOT } from "../../docs/support.ts";
 import { probe } from "../../support/operator_process.ts";
 import { CALL, waitFor } from "../../support/provider_calls.ts";
 import { CLASSES, TestCluster } from "./cluster.ts";
@@ -32,16 +34,14 @@ function reader(name: string, connectionLimit?: number) {
 
 const WRITER = { name: "app", access: "ReadWrite" };
 
-/** Waits for a Warning about exceeded shares, checks that there is no other, and returns its text. */
-async function onlyWarning(cluster: TestCluster): Promise<string> {
-  type Event = { type: string; reason: string; note: string };
-  const warnings = async () =>
-    (await cluster.request<{ items: Event[] }>("GET", "/apis/events.k8s.io/v1/events"))!.items
-      .filter(({ type, reason }) => type === "Warning" && reason === "ConnectionShareExceeded");
-  await cluster.until("the Warning", async () => (await warnings()).length > 0);
-  const [first, ...others] = await warnings();
-  assertEquals(others, []);
-  return first!.note;
+/** Waits until `shop` is ready and refuses a user, and checks that only the `allowed` users have a working Secret. */
+async function refuses(f: Subject, cluster: TestCluster, refused: string, allowed: string[]) {
+  await cluster.reconcile("shop");
+  const { conditions } = await cluster.reports("shop", "NotAllowed", `"${refused}"`);
+  assertEquals(conditions!.find(({ type }) => type === "Ready")!.status, "True");
+  assertEquals(await cluster.secret("shop", `-${refused}`), {});
+  await using app = new Greedy(f);
+  for (const user of allowed) await app.add(await cluster.secret("shop", `-${user}`), 1);
 }
 
 /** Returns a login's connection limit, or 0 if it has none. */
@@ -54,18 +54,18 @@ async function limitOf(f: Subject, { username }: Secret): Promise<number> {
   return Number(row?.n);
 }
 
-/** Waits until the status of `shop` shows these shares, and checks that the server has them. */
-async function hasShares(
+/** Waits until the status of `shop` shows these limits, and checks that the server has them. */
+async function hasLimits(
   f: Subject,
   cluster: TestCluster,
-  shares: { limit?: number; main?: number; users?: Record<string, number> },
+  limits: { limit?: number; main?: number; users?: Record<string, number> },
 ) {
   await cluster.until(
-    JSON.stringify(shares),
-    async () => equal((await cluster.get("shop"))!.status?.observed?.connections ?? {}, shares),
+    JSON.stringify(limits),
+    async () => equal((await cluster.get("shop"))!.status?.observed?.connections ?? {}, limits),
   );
-  for (const [suffix, share] of Object.entries({ connection: shares.main ?? 0, ...shares.users })) {
-    assertEquals(await limitOf(f, await cluster.secret("shop", `-${suffix}`)), share, suffix);
+  for (const [suffix, limit] of Object.entries({ connection: limits.main ?? 0, ...limits.users })) {
+    assertEquals(await limitOf(f, await cluster.secret("shop", `-${suffix}`)), limit, suffix);
   }
 }
 
@@ -107,124 +107,97 @@ class Greedy implements AsyncDisposable {
 }
 
 export const CONNECTION_LIMIT_TESTS: Tests = withGrants({
-  async "connectionLimit bounds all users together, also if they pass a share around"(f) {
-    await using cluster = await start(f, "20");
-    const users = [reader("a"), reader("b"), { name: "c", access: "Owner", username: "db_c" }];
-    await cluster.create("shop", { username: "db_shop", users: [...users, reader("d", 5)] });
-    await hasShares(f, cluster, { limit: 20, main: 6, users: { a: 2, b: 2, c: 5, d: 5 } });
+  async "with the production example's connectionLimit, an application does not notice a new user"(f) {
+    const { spec } = parse(await Deno.readTextFile(`${ROOT}examples/production/class.yaml`));
+    await using cluster = await start(f, spec.parameters.connectionLimit);
+    await cluster.allow({ maxUsers: spec.allowed.maxUsers });
+    await cluster.create("shop");
+    const secret = await cluster.secret("shop");
     await using app = new Greedy(f);
-    for (const user of ["connection", "a", "b", "c", "d"]) {
-      await app.fill(await cluster.secret("shop", `-${user}`));
-    }
-    assertEquals(await app.countOpen(), 20);
+    await app.add(secret, 20);
 
-    await cluster.edit("shop", { users: [...users, reader("d", 12)] });
-    await hasShares(f, cluster, { limit: 20, main: 2, users: { a: 2, b: 2, c: 2, d: 12 } });
-    assertEquals([await app.fill(await cluster.secret("shop", "-d")), await app.countOpen()], [7, 20]);
+    await cluster.edit("shop", { users: [{ name: "migrate", access: "Owner" }] });
+    await cluster.ready("shop");
+    await app.add(await cluster.secret("shop", "-migrate"), 1);
+    await app.add(secret, 10); // The third pod of a rolling update.
+    assertEquals([await app.countOpen(), await cluster.secret("shop")], [31, secret]);
+    await hasLimits(f, cluster, { limit: 40, main: 40, users: { migrate: 40 } });
+  },
 
-    await cluster.edit("shop", { users });
-    await cluster.ready("shop", ({ userBindings }) => userBindings?.length === 3);
-    await hasShares(f, cluster, { limit: 20, main: 8, users: { a: 2, b: 2, c: 8 } });
-    for (const user of ["connection", "c"]) {
-      assertEquals(await app.fill(await cluster.secret("shop", `-${user}`)), 6);
+  async "each user has the connectionLimit or a lower one, and a change ends no session"(f) {
+    await using cluster = await start(f, "4");
+    const owner = { name: "c", access: "Owner", username: "db_c" };
+    await cluster.create("shop", { username: "db_shop", users: [reader("a", 2), reader("b", 9), owner] });
+    await hasLimits(f, cluster, { limit: 4, main: 4, users: { a: 2, b: 4, c: 4 } });
+    await using app = new Greedy(f);
+    for (const [user, limit] of Object.entries({ connection: 4, a: 2, b: 4, c: 4 })) {
+      const secret = await cluster.secret("shop", `-${user}`);
+      await app.add(secret, limit);
+      assertEquals(await app.fill(secret), 0, user);
     }
-    assertEquals(await app.countOpen(), 20);
+    // This would block a change of the main user's role.
+    if (f.provider.name === "postgres") {
+      await app.sessions[0]!.sql("BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'held'");
+    }
+    await cluster.edit("shop", { users: [reader("a"), reader("b", 1), owner] });
+    await hasLimits(f, cluster, { limit: 4, main: 4, users: { a: 4, b: 1, c: 4 } });
+    await app.sessions[0]!.sql("ROLLBACK");
+
+    await cluster.allow({ parameters: [{ name: "connectionLimit", values: ["30"] }] });
+    await cluster.edit("shop", { parameters: { connectionLimit: "30" } });
+    await hasLimits(f, cluster, { limit: 30, main: 30, users: { a: 30, b: 1, c: 30 } });
+    assertEquals(await app.countOpen(), 14);
     await cluster.delete("shop");
     assertEquals(await app.countOpen(), 0);
   },
 
-  async "a connectionLimit leaves a writer an equal share, and a Warning names a share that is exceeded"(f) {
-    await using cluster = await start(f);
-    await cluster.create("shop", { users: [WRITER] });
-    const secret = await cluster.secret("shop", "-app");
-    await using app = new Greedy(f);
-    {
-      await using early = new Greedy(f);
-      await early.add(secret, 5);
-      await setLimit(cluster, "20");
-      await hasShares(f, cluster, { limit: 20, main: 10, users: { app: 10 } });
-      await app.add(secret, 5);
-      assertEquals(await early.countOpen(), 5);
-    }
-    // MySQL does not count sessions from before the first limit, so it would admit the login check as an eleventh.
-    await app.add(secret, 5);
-    await setLimit(cluster, "21");
-    await hasShares(f, cluster, { limit: 21, main: 11, users: { app: 10 } });
+  async "maxUsers refuses only new users, and an undelete neither loses nor gains one"(f) {
+    await using cluster = await start(f, "5");
+    const id = await cluster.create("shop", { users: [reader("a"), WRITER] });
+    const logins = await f.users();
+    await cluster.allow({ maxUsers: 1 });
+    await setLimit(cluster, "6");
+    await hasLimits(f, cluster, { limit: 6, main: 6, users: { a: 6, app: 6 } });
+    await cluster.edit("shop", { users: [reader("b"), reader("a"), WRITER] });
+    await refuses(f, cluster, "b", ["a", "app"]);
+    assertEquals(await f.users(), logins);
 
-    await setLimit(cluster, "14");
-    assertMatch(await onlyWarning(cluster), /"app"\D+10\D+7\D+$/);
-    assertEquals(await app.countOpen(), 10);
+    await cluster.delete("shop");
+    await cluster.apply("shop", { users: [reader("b"), reader("a"), WRITER] });
+    await refuses(f, cluster, "b", ["a", "app"]);
+    await cluster.edit("shop", { users: [reader("b"), reader("app")] });
+    await refuses(f, cluster, "b", ["app"]);
+    await cluster.edit("shop", { users: [reader("a"), reader("app")] });
+    await refuses(f, cluster, "a", ["app"]);
 
-    // The Warning's advice.
-    await cluster.edit("shop", { users: [{ ...WRITER, connectionLimit: 13 }] });
-    await hasShares(f, cluster, { limit: 14, main: 1, users: { app: 13 } });
-    await app.add(secret, 3);
-  },
-
-  async "a new writer takes half of the main user's connectionLimit, with a Warning"(f) {
-    await using cluster = await start(f, "8");
-    await cluster.create("shop");
-    await using app = new Greedy(f);
-    await app.fill(await cluster.secret("shop"));
-    await cluster.edit("shop", { users: [WRITER] });
-    assertMatch(await onlyWarning(cluster), /main user\D+8\D+4\D+$/);
-    assertEquals(await app.countOpen(), 4);
-  },
-
-  async "a larger share of the connectionLimit for the main user ends the excess sessions of the others"(f) {
-    await using cluster = await start(f, "10");
-    await cluster.create("shop", { users: [reader("a", 8)] });
-    await using app = new Greedy(f);
-    assertEquals(await app.fill(await cluster.secret("shop", "-a")), 8);
-    await cluster.edit("shop", { users: [reader("a", 3)] });
-    await hasShares(f, cluster, { limit: 10, main: 7, users: { a: 3 } });
-    assertEquals([await app.fill(await cluster.secret("shop")), await app.countOpen()], [7, 10]);
-    assertMatch(await onlyWarning(cluster), /"a"\D+8\D+3\D+$/);
+    await cluster.delete("shop");
+    assertEquals(await cluster.create("shop", { users: [reader("b")] }), id);
+    await cluster.edit("shop", { users: [reader("app"), reader("b")] });
+    await refuses(f, cluster, "app", ["b"]);
+    await cluster.allow({ maxUsers: 2 });
+    await cluster.ready("shop");
+    await hasLimits(f, cluster, { limit: 6, main: 6, users: { app: 6, b: 6 } });
   },
 
   async "connectionLimit applies although drift is only reported, or the rest of the spec is refused"(f) {
     await using cluster = await start(f);
     await cluster.create("shop", { driftPolicy: "Report", users: [reader("a"), reader("b", 30)] });
-    await hasShares(f, cluster, { users: { b: 30 } });
+    await hasLimits(f, cluster, { users: { b: 30 } });
     await setLimit(cluster, "2");
-    await hasShares(f, cluster, { limit: 2, main: 1, users: { a: 1, b: 1 } });
+    await hasLimits(f, cluster, { limit: 2, main: 2, users: { a: 2, b: 2 } });
     await cluster.ready("shop");
 
     await cluster.edit("shop", { sizeGb: 2 });
     await setLimit(cluster, "40");
-    await hasShares(f, cluster, { limit: 40, main: 6, users: { a: 4, b: 30 } });
+    await hasLimits(f, cluster, { limit: 40, main: 40, users: { a: 40, b: 30 } });
     assertEquals((await cluster.reports("shop", "DriftReported")).observed!.sizeGb, 20);
 
     await cluster.edit("shop", { databaseName: "db_other", parameters: { connectionLimit: "999" } });
     await setLimit(cluster, "20");
-    await hasShares(f, cluster, { limit: 20, main: 11, users: { a: 1, b: 8 } });
+    await hasLimits(f, cluster, { limit: 20, main: 20, users: { a: 20, b: 20 } });
     await setLimit(cluster, null);
-    await hasShares(f, cluster, { users: { b: 30 } });
+    await hasLimits(f, cluster, { users: { b: 30 } });
     assertEquals(await limitOf(f, await cluster.secret("shop", "-a")), 0);
-  },
-
-  async "shares beyond connectionLimit are refused, until the resource may choose a higher one"(f) {
-    await using cluster = await start(f, "10");
-    await cluster.apply("shop", { users: [reader("a", 10)] });
-    await cluster.reports("shop", "InvalidSpec");
-    assertEquals(await f.leftovers(), []);
-    await cluster.edit("shop", { users: [reader("a", 3)] });
-    await cluster.ready("shop");
-
-    await cluster.edit("shop", { users: [reader("a", 10)] });
-    await cluster.reports("shop", "InvalidSpec");
-    const logins = await f.users();
-    await cluster.edit("shop", { users: [reader("a", 10), reader("b")] });
-    await setLimit(cluster, "8");
-    await hasShares(f, cluster, { limit: 8, main: 5, users: { a: 3 } });
-    await cluster.reports("shop", "InvalidSpec");
-    assertEquals(await f.users(), logins);
-
-    const allowed = { parameters: [{ name: "connectionLimit", values: ["30"] }] };
-    await cluster.request("PATCH", `${CLASSES}/production`, { spec: { allowed } });
-    await cluster.edit("shop", { parameters: { connectionLimit: "30" } });
-    await cluster.ready("shop");
-    await hasShares(f, cluster, { limit: 30, main: 17, users: { a: 10, b: 3 } });
   },
 
   async "a lowered connectionLimit reaches both logins of an overlap, and a deletion that is undone"(f) {
@@ -237,20 +210,20 @@ export const CONNECTION_LIMIT_TESTS: Tests = withGrants({
       "the rotation",
       async () => (await cluster.secret("shop")).username !== previous.username,
     );
-    await hasShares(f, cluster, { limit: 20, main: 12, users: { a: 8 } });
+    await hasLimits(f, cluster, { limit: 20, main: 20, users: { a: 8 } });
     await using app = new Greedy(f);
-    await app.fill(previous);
+    await app.add(previous, 20);
     await setLimit(cluster, "10");
-    await hasShares(f, cluster, { limit: 10, main: 2, users: { a: 8 } });
-    assertEquals([await limitOf(f, previous), await app.countOpen()], [2, 12]);
+    await hasLimits(f, cluster, { limit: 10, main: 10, users: { a: 8 } });
+    assertEquals([await limitOf(f, previous), await app.countOpen()], [10, 20]);
 
     await cluster.delete("shop");
     await setLimit(cluster, "6");
     assertEquals(await cluster.create("shop", spec), id);
-    await hasShares(f, cluster, { limit: 6, main: 3, users: { a: 3 } });
+    await hasLimits(f, cluster, { limit: 6, main: 6, users: { a: 6 } });
   },
 
-  async "an import's logins share the connectionLimit"(f) {
+  async "an import's users follow connectionLimit and maxUsers"(f) {
     await using cluster = await start(f, "10");
     if (f.provider.name === "postgres") {
       await f.admin(`CREATE ROLE db_legacy ADMIN "${decodeURIComponent(new URL(f.url).username)}"`);
@@ -258,11 +231,13 @@ export const CONNECTION_LIMIT_TESTS: Tests = withGrants({
       await f.admin("REVOKE ALL ON DATABASE db_legacy FROM PUBLIC");
     } else await f.admin("CREATE DATABASE db_legacy");
     const { id } = await f.provider.get("db_legacy", CALL);
+    await cluster.allow({ maxUsers: 1 });
     await cluster.grant(id);
-    await cluster.create("shop", { providerId: id, users: [reader("a")] });
-    await hasShares(f, cluster, { limit: 10, main: 9, users: { a: 1 } });
+    await cluster.apply("shop", { providerId: id, users: [reader("a"), reader("b")] });
+    await refuses(f, cluster, "b", ["a"]);
+    await hasLimits(f, cluster, { limit: 10, main: 10, users: { a: 10 } });
     await setLimit(cluster, "5");
-    await hasShares(f, cluster, { limit: 5, main: 4, users: { a: 1 } });
+    await hasLimits(f, cluster, { limit: 5, main: 5, users: { a: 5 } });
   },
 
   async "the operator names, gives a connectionLimit to, and locks a tenant that has filled the server"(f) {

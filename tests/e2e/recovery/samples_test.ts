@@ -19,7 +19,7 @@ import { type Clock, systemClock } from "../../../src/util/clock.ts";
 import { systemRandom } from "../../../src/util/random.ts";
 import { BUCKET_PATH, loadSamples, type Sample, type SampleServer } from "../../samples/samples.ts";
 import { newServer, OPERATOR } from "../postgres/support.ts";
-import { SECRETS } from "../providers/cluster.ts";
+import { CLASSES, SECRETS } from "../providers/cluster.ts";
 import { CLIENTS_PATH, INSTALLATIONS } from "../support/local_jobs.ts";
 import { startMysql } from "../support/mysql.ts";
 import { startPostgres } from "../support/postgres.ts";
@@ -92,6 +92,19 @@ async function assertHasRow(cluster: SampleCluster, name: string, secret = `${na
   assertEquals(await cluster.query(secret, "SELECT note FROM notes"), [{ note: name }], secret);
 }
 
+/** Checks the limits that the server has for a resource's users. The samples' classes have a `connectionLimit` of 30. */
+async function assertLimits(cluster: SampleCluster, name: string) {
+  const { engine, users = [] } = (await cluster.get(name))!.spec;
+  const query = engine === "postgres"
+    ? "SELECT rolconnlimit AS n FROM pg_roles WHERE rolname = session_user"
+    : "SELECT @@max_user_connections AS n";
+  for (const user of [{ name: "connection", connectionLimit: undefined }, ...users]) {
+    const secret = `${name}-${user.name}`;
+    const [row] = await cluster.query(secret, query);
+    assertEquals(Number(row!.n), user.connectionLimit ?? 30, secret);
+  }
+}
+
 for (const sample of loadSamples()) {
   Deno.test(`the backups of ${sample.version} are recovered in a new cluster, onto a new server`, async () => {
     await using stack = new AsyncDisposableStack();
@@ -102,6 +115,7 @@ for (const sample of loadSamples()) {
     await cluster.request("POST", SECRETS, { metadata: spec.backups!.secretRef, data });
     await cluster.addNamedClass("postgres", {
       ...spec,
+      allowed: { ...spec.allowed, maxUsers: 0 }, // The users of a backup return anyway.
       backups: { ...spec.backups, url: `file://${bucket}`, verifyInterval: "0s" },
       recovery: { previousClusters: [sample.clusterId] },
     }, { servers: server.urlOf(OPERATOR) });
@@ -116,6 +130,7 @@ for (const sample of loadSamples()) {
       await assertHasRow(cluster, name);
     }
     await assertHasRow(cluster, "orders", "orders-reader");
+    await assertLimits(cluster, "orders");
   });
 
   Deno.test(`the operator takes over the installation of ${sample.version}`, async (t) => {
@@ -131,6 +146,7 @@ for (const sample of loadSamples()) {
       const urls = [];
       for (const server of servers) urls.push(await loadServer(stack, sample, server));
       await cluster.setServers(provider, urls);
+      await cluster.request("PATCH", `${CLASSES}/${provider}`, { spec: { allowed: { maxUsers: 0 } } });
     }
     // What a failed backup leaves. Its removal shows that the operator has looked for expired backups.
     const { metadata, status } = sample.resource("orders");
@@ -163,6 +179,12 @@ for (const sample of loadSamples()) {
       for (const { metadata: { name }, spec, status } of sample.deleted) {
         assertEquals(await cluster.create(name, spec), status!.providerId);
         await assertHasRow(cluster, name);
+      }
+    });
+
+    await step("each user has the whole connection limit, or its own", async () => {
+      for (const { metadata } of [...sample.resources, ...sample.deleted]) {
+        await assertLimits(cluster, metadata.name);
       }
     });
 

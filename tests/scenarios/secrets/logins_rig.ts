@@ -18,6 +18,7 @@ import {
 } from "../../../src/providers/provider.ts";
 import { equal } from "../../../src/util/equal.ts";
 import { HOUR, MINUTE, provision } from "../../support/fleet.ts";
+import type { FakeClasses } from "../../support/kube/classes.ts";
 import { showing } from "../../support/overlay.ts";
 import { inWorld, type Process, type World } from "../../support/world.ts";
 
@@ -43,6 +44,7 @@ export class LoginsRig {
   /** The logins whose sessions were ended. */
   readonly ended = new Set<string>();
   readonly #known = new Map([["primary", MAIN_LOGIN]]);
+  #knownUsers: readonly string[] = [];
   readonly requests: LoginRequest[] = [];
   /** The times at which the operator verified a password with `logins.test`, in monotonic milliseconds. */
   readonly logins: number[] = [];
@@ -55,7 +57,8 @@ export class LoginsRig {
   refusal: ProviderError["errorClass"] = "retryable";
   process: Process;
 
-  constructor(readonly world: World) {
+  /** With `classes`, the provider belongs to those instead of the shorthand class. */
+  constructor(readonly world: World, private readonly classes?: FakeClasses) {
     world.waive("ready-credentials", "The logins exist in this rig, not in the cloud");
     this.process = this.#start();
   }
@@ -116,13 +119,15 @@ export class LoginsRig {
         ...this.#known.get(username)!,
         username,
       }));
-      return { ...database, access: { type: "postgresql", username: "primary", logins } };
+      const configuration = { ...database.configuration, knownUsers: this.#knownUsers };
+      return { ...database, configuration, access: { type: "postgresql", username: "primary", logins } };
     };
     const change = async (id: string, request: LoginRequest, call: CallOptions) => {
       const { password, login = MAIN_LOGIN, logins = [] } = request;
       call.beforeSend?.();
       this.requests.push(request);
       if (this.refuses(request)) throw new ProviderError(this.refusal, "refused");
+      this.#knownUsers = request.knownUsers ?? this.#knownUsers;
       this.#known.set(usernameOf(login), login);
       if (password !== undefined) this.passwords.set(usernameOf(login), password);
       for (const username of logins.map(usernameOf)) {
@@ -152,6 +157,10 @@ export class LoginsRig {
         },
       },
     };
+    if (this.classes !== undefined) {
+      const classes = { port: this.classes, ownNamespace: "operator", createProvider: () => provider };
+      return this.world.start({ provider: undefined, classes });
+    }
     return this.world.start({ provider, allowAdoption: true });
   }
 }

@@ -81,6 +81,7 @@ const record = z.object(recordSchema.shape).pick({
   logins: true,
   connectionLimit: true,
   shares: true,
+  knownUsers: true,
   grantedUsers: true,
 });
 

@@ -5,6 +5,7 @@
  */
 import type { LoadObstacle, LoadRequest } from "../../capabilities/transfers.ts";
 import type { Source, TransferRef } from "../../provider.ts";
+import { knownUsersIn } from "../../sql/logins.ts";
 import type { Description } from "../dump/description.ts";
 import { listed } from "../dump/fidelity.ts";
 import { requireSameOwners } from "../dump/limited_objects.ts";
@@ -85,7 +86,14 @@ export function backupSource(description: unknown, load: LoadRequest): Source<De
       const described = parseDescription(description);
       if (described.privileged.length > 0) throw cannotRestore(loadByHand(described));
       requireSameOwners(described.limitedObjects, load, "backup");
-      const details = { ...described, backup: true, connection: STREAM, restoreWarnings: [] } as const;
+      const knownUsers = knownUsersIn(described.record);
+      const details = {
+        ...described,
+        backup: true,
+        knownUsers,
+        connection: STREAM,
+        restoreWarnings: [],
+      } as const;
       return { bytes: described.contents.bytes, details };
     });
   return { describe: open, open, close: () => Promise.resolve() };

@@ -116,6 +116,7 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
     copy: { ...found.record!.copy, attempt, stage: "opened", settings, sameNamespace },
     // A user that the source has too is not new, so it does not get back what the owner has revoked.
     grantedUsers: sameNamespace ? source.users : undefined,
+    knownUsers: sameNamespace ? source.knownUsers ?? [] : [],
   });
   const program = copyProgram({
     source: source.connection,

@@ -32,6 +32,8 @@ export interface Description {
   readonly limitedObjects: readonly LimitedObject[];
   /** Set if the source is a backup. */
   readonly backup?: true;
+  /** The additional users that a backup's database had. `allowed.maxUsers` does not refuse them. */
+  readonly knownUsers?: readonly string[];
 }
 
 /** Returns the source's settings for a target with this owner role. */

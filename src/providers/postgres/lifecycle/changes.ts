@@ -20,7 +20,7 @@ import {
   type UpdateRequest,
 } from "../../provider.ts";
 import type { Call } from "../../sql/call.ts";
-import { allLogins, formerSlots, slotOf, SLOTS } from "../../sql/logins.ts";
+import { allLogins, formerSlots, slotOf, SLOTS, withKnownUsers } from "../../sql/logins.ts";
 import { type DatabaseId, isDerivedFrom } from "../../sql/names.ts";
 import { checkUnlock, postponed, shownLogins } from "../../sql/undelete.ts";
 import {
@@ -156,7 +156,7 @@ export async function setPassword(
       .catch(change.explain);
     const inspects = request.login?.user === undefined && found.database.handmade;
     const seen = inspects ? await tryReadExtensions(session, found) : {};
-    return await change.commit({ ...record, ...seen }, admit);
+    return await change.commit({ ...withKnownUsers(record, request), ...seen }, admit);
   });
 }
 
@@ -171,7 +171,8 @@ export function disable(
     checkState(found.database, "Available");
     const stored = requireRecord(found);
     await regainRoles(session, found);
-    return await commit(await disableLogins(session, found, stored, request).catch(explain));
+    const record = await disableLogins(session, found, stored, request).catch(explain);
+    return await commit(withKnownUsers(record, request));
   });
 }
 

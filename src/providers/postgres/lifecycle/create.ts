@@ -9,13 +9,13 @@
  *
  * @module
  */
-import { budgetOf } from "../../../api/connections.ts";
+import { limitsOf } from "../../../api/connections.ts";
 import { TAG } from "../../../api/constants.ts";
 import { isUsablePassword, UNUSABLE_PASSWORD } from "../../../util/passwords.ts";
 import { printable } from "../../classify.ts";
 import { type CreateRequest, type Database, isUnfinished, ProviderError } from "../../provider.ts";
 import type { Call } from "../../sql/call.ts";
-import { budgetFields, limitOf } from "../../sql/logins.ts";
+import { limitFields, limitOf } from "../../sql/logins.ts";
 import { mayStandIn } from "../../sql/releases.ts";
 import { checkUsername } from "../../sql/usernames.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
@@ -323,7 +323,7 @@ async function firstRecord(
     address: server.label,
     ready: false,
     unchecked: true,
-    ...budgetFields(budgetOf(request, server.parameters.connectionLimit)),
+    ...limitFields(limitsOf(request, server.parameters.connectionLimit)),
     template,
     locale: localeOf({ ...server.parameters, template }, requestedSettings(localeSchema, request)),
     pendingExtensions: extensions.length === 0 || isCopy ? undefined : extensions,

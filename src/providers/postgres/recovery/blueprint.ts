@@ -76,6 +76,7 @@ function withNewRoles(
       createdAt,
       ready: true,
       grantedUsers: source.users,
+      knownUsers: source.knownUsers,
     },
   };
 }

@@ -6,7 +6,7 @@
 import type { Access } from "../../../api/users.ts";
 import { MAIN_LOGIN } from "../../access.ts";
 import type { RecoveryPlan, TransferRef } from "../../capabilities/transfers.ts";
-import { allLogins, loginsIn, numberOf, slotOf, SLOTS, userAt } from "../../sql/logins.ts";
+import { allLogins, knownUsersIn, loginsIn, numberOf, slotOf, SLOTS, userAt } from "../../sql/logins.ts";
 import { generatedName } from "../catalog/rows.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { grantedUsers, labelOf } from "../users/users.ts";
@@ -37,6 +37,7 @@ export function presentUsers(key: string, record: DatabaseRecord, plan: Recovery
   const labels = [MAIN_LOGIN, ...plan.users.map(({ name: user, access }) => ({ user, access }))].map(labelOf);
   return {
     logins: [],
+    knownUsers: knownUsersIn(record),
     ...(lastSlot > 0 && { users, lastSlot }),
     grantedUsers: grantedUsers(record).filter((label) => labels.includes(label)),
   };

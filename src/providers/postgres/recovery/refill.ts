@@ -71,7 +71,7 @@ export async function prepareRefill(
 ) {
   await prepareRoles(step, found, source);
   const ledger = withReopening(
-    { ...found, record: { ...found.record, grantedUsers: source.users } },
+    { ...found, record: { ...found.record, grantedUsers: source.users, knownUsers: source.knownUsers } },
     transfer,
   );
   const { program, notices } = await prepareStaging(step, found, ledger, login, source);

@@ -65,7 +65,7 @@ const IS_READ_ONLY = "is read-only, because default_transaction_read_only is on,
 
 /** The class parameters of the provider. */
 export interface PostgresParameters extends Locale, StoreOptions, UsernameParameters {
-  /** Maximum number of concurrent connections of each database. */
+  /** Maximum number of concurrent connections of each user. */
   readonly connectionLimit?: number | undefined;
   /** The image that copies into this class's databases. `{major}` stands for the target's major version. */
   readonly jobImage?: string | undefined;

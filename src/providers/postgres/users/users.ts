@@ -23,16 +23,14 @@ import {
 import {
   allLogins,
   enabledIn,
-  exceededShares,
   limitOf,
   loginsIn,
   noticeOf,
   numberOf,
   otherLogin,
-  raisesShare,
   SLOTS,
   userAt,
-  withBudget,
+  withLimits,
   withLogin,
   withoutLogins,
 } from "../../sql/logins.ts";
@@ -71,7 +69,6 @@ import {
   defaultToReadOnly,
   disableLogin,
   dropRole,
-  endExcessSessions,
   endSessionsOf,
   grantConnect,
   grantRole,
@@ -348,33 +345,29 @@ async function inheritSettings(session: Session, found: CatalogEntry, record: Da
   return statements;
 }
 
-/** Gives every login, enabled or not, its share of the budget, and commits that with the record, which it returns. */
+/** Gives every login, enabled or not, its connection limit, and commits that with the record, which it returns. */
 export async function limitLogins(
   session: Session,
   found: CatalogEntry,
   before: DatabaseRecord,
-  { connections, onExceeded }: LimitRequest,
+  { connections }: LimitRequest,
 ): Promise<DatabaseRecord> {
-  const record = withBudget(before, connections);
+  const record = withLimits(before, connections);
   if (record === undefined) return before;
   const existing = (await ownRoles(session, found.key)).map(({ name }) => name);
-  const logins = allLogins(SLOTS).map((n) => ({ name: usernameOf(found.row, n), limit: limitOf(record, n) }))
-    .filter(({ name }) => existing.includes(name));
+  const actual = await session.query<{ name: string; limit: number }>(
+    "SELECT rolname::text AS name, rolconnlimit AS limit FROM pg_roles WHERE rolname = ANY($1)",
+    [existing],
+  );
+  // Leave the other logins alone, because a change that is blocked ends the sessions of its logins.
+  const logins = allLogins(SLOTS).map((n) => ({
+    name: usernameOf(found.row, n),
+    limit: limitOf(record, n) ?? -1,
+  }))
+    .filter(({ name, limit }) => actual.some((role) => role.name === name && role.limit !== limit));
   const names = logins.map(({ name }) => name);
-  const limits = logins.flatMap(({ name, limit }) => limitConnections(name, limit ?? -1));
+  const limits = logins.flatMap(({ name, limit }) => limitConnections(name, limit));
   await force(session, names, [...limits, saveRecord(found, record)].join("; "));
-  const open = await session.query<{ name: string }>(
-    "SELECT usename::text AS name FROM pg_stat_activity WHERE usename = ANY($1)",
-    [names],
-  );
-  const exceeded = exceededShares(
-    record,
-    (n) => open.filter(({ name }) => name === usernameOf(found.row, n)).length,
-  );
-  const ends = raisesShare(before, record);
-  // Until the limits are committed, a client could replace a session that has ended.
-  if (names.length > 0 && ends) await force(session, names, endExcessSessions(names));
-  if (exceeded.length > 0) onExceeded?.(exceeded, ends);
   return record;
 }
 

@@ -354,6 +354,11 @@ spec:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!has(self.min) || !has(self.max) || self.min <= self.max)
                           message: min must not be greater than max
                           optionalOldSelf: true
+                    maxUsers:
+                      description: "Most additional users (spec.users) of each database. A user beyond this number gets no login or Secret, and its resource reports NotAllowed. Users that a database already has keep working. Default: 8."
+                      type: integer
+                      minimum: 0
+                      maximum: 8
                     minPasswordLength:
                       description: "Fewest characters of a password in a passwordSecretRef. A shorter one is not applied, and its resource reports PasswordUnavailable. The server gets only a hash, so its own password policy does not apply. Default: no minimum."
                       type: integer
