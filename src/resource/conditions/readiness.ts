@@ -92,11 +92,10 @@ function tooManyUsers(ctx: Context): ConditionValue | undefined {
   const [subject, pronoun] = refused.length === 1
     ? [`User ${names} gets`, "it"]
     : [`Users ${names} get`, "them"];
+  const rule = `class ${quote(ctx.view.class.name)} sets allowed.maxUsers to ${maxUsers(ctx)}`;
   return no(
     "NotAllowed",
-    `${subject} no login, because class ${quote(ctx.view.class.name)} sets allowed.maxUsers to ${
-      maxUsers(ctx)
-    }. ` +
+    `${subject} no login, because ${rule}. ` +
       `Remove ${pronoun} from spec.users, or ask an administrator to raise that limit.`,
   );
 }
