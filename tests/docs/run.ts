@@ -3,6 +3,7 @@
  *
  * All `sh` blocks run in one shell. A `text` block after an `sh` block lists lines that the commands must print,
  * where `…` matches any text. A `console` block is an excerpt from `kubectl edb status`, whose outline must match.
+ * A `yaml` block that starts with `# In FILE` is added to that manifest.
  * Other blocks, including `shell` blocks, are ignored.
  *
  * @module
@@ -28,6 +29,10 @@ const SEPARATOR = "--- end of block ---";
 /** Runs a guide. Throws an error with the line number if a block fails or prints unexpected output. */
 export async function runDocument(name: string, markdown: string, options: ShellOptions): Promise<void> {
   const steps = codeBlocks(markdown)
+    .map((block) => {
+      const file = block.language === "yaml" ? /^# In (\S+)\n/.exec(block.text)?.[1] : undefined;
+      return file === undefined ? block : { ...block, language: "sh", text: editCommand(file, block.text) };
+    })
     .map((block, index, blocks) => ({ ...block, next: blocks[index + 1] }))
     .filter(({ language }) => language === "sh");
   assert(steps.length > 0, `${name} has no commands`);
@@ -43,6 +48,13 @@ export async function runDocument(name: string, markdown: string, options: Shell
       assertMatch(outputs[index]!, linePattern(expected), `${name}:${line} printed unexpected output`);
     }
   }
+}
+
+/** Returns the shell command that adds a YAML fragment to the manifest in `file`. */
+export function editCommand(file: string, fragment: string): string {
+  const deno = `'${Deno.execPath()}' run -q -RWE --no-lock --config '${ROOT}deno.json'`;
+  const fields = fragment.replace(/^# In .*\n/, "");
+  return `${deno} '${ROOT}tests/docs/edit_manifest.ts' ${file} <<'FRAGMENT'\n${fields}\nFRAGMENT\n`;
 }
 
 function expectedLines({ language, text }: { language: string; text: string }): string[] {

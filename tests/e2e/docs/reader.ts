@@ -1,6 +1,6 @@
 /** Follows the developer's guides that need no Jobs, and checks what each does to the resource `orders`. @module */
 import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
-import { runDocument, type ShellOptions, TIMEOUT_MS } from "../../docs/run.ts";
+import { editCommand, runDocument, type ShellOptions, TIMEOUT_MS } from "../../docs/run.ts";
 import { codeBlocks, read, readSection } from "../../docs/support.ts";
 import { parseManifests, succeeds } from "../support/helm.ts";
 import { run } from "../support/process.ts";
@@ -41,6 +41,11 @@ export class Reader {
       timeoutMs: TIMEOUT_MS,
     };
     return (await succeeds(run("bash", ["-ec", this.fillIn(script)], options))).trim();
+  }
+
+  /** Adds a YAML fragment to the manifest in `file`, and applies the whole file. */
+  async apply(file: string, fragment: string): Promise<void> {
+    await this.run(`${editCommand(file, fragment)}kubectl apply -f ${file}`);
   }
 
   query(sql: string, target = "orders"): Promise<string> {
