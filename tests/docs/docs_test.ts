@@ -107,6 +107,10 @@ Deno.test("documented tasks exist", async () => {
   await assertAllValid(/\bdeno\S* task (?:-q )?([a-z][\w:-]*)/g, (name) => name in project.tasks);
 });
 
+Deno.test("every documented image build names its platform", async () => {
+  await assertAllValid(/(docker build .*)/g, (command) => command.includes("--platform"));
+});
+
 Deno.test("every annotation, tag and RDS parameter is documented", async () => {
   const text = await read("docs/reference/databases.md") + await read("docs/reference/aws-rds.md");
   const names = [

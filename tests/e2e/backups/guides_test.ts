@@ -60,7 +60,9 @@ Deno.test("the guides to backups work", async (t) => {
   };
   const reader = new Reader(
     { directory, env },
-    (text) => text.replaceAll("externaldatabase-system", "default"),
+    (text) =>
+      text.replaceAll("externaldatabase-system", "default").replace("s3://BUCKET", `s3://${bucket.name}`)
+        .replace("Gb: SIZE", "Gb: 4"),
   );
   const developer = reader.withKubeconfig(await addTenants(kube, ns.name));
   const statusOf = async (name: string) => (await ns.get(name))!.status ?? {};
@@ -89,11 +91,11 @@ Deno.test("the guides to backups work", async (t) => {
   await reader.query("CREATE TABLE orders AS SELECT 1");
 
   await step("turn backups on, and rotate the key", async () => {
-    const files = await ProductionFiles.copyTo(directory, { bucket: bucket.name });
+    await ProductionFiles.copyTo(directory);
     await reader.follow(SET_UP, "Turn backups on");
     await settles("orders", isVerified);
     await settles("spare", (status) => backupsIn(status)?.[0]?.empty);
-    await files.replace("class", "# verifyMaxSizeGb: SIZE", "verifyMaxSizeGb: 4");
+    await reader.follow(SET_UP, "Keep a year of backups");
     await reader.follow(SET_UP, "Let trials load the rows");
     await settles("orders", (status) => backupsIn(status)?.[0]?.trial === "Full");
     await reader.follow(SET_UP, "Rotate the key");

@@ -6,16 +6,17 @@
  */
 import { dirname } from "node:path";
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { shellEnv } from "../../docs/run.ts";
-import { codeBlocks, readSection } from "../../docs/support.ts";
+import { editCommand, shellEnv } from "../../docs/run.ts";
+import { codeBlocks, readSection, ROOT } from "../../docs/support.ts";
 import { sql } from "../postgres/support.ts";
 import { outcome } from "../postgres/tenants.ts";
+import { untilServed } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
-import { CHART, helm, succeeds } from "../support/helm.ts";
-import { NAME, SYSTEM } from "../support/installed.ts";
+import { applyAll, CHART, helm, parseManifests, succeeds } from "../support/helm.ts";
+import { JOB_NAMESPACE, NAME, SYSTEM } from "../support/installed.ts";
 import { startKube } from "../support/kube.ts";
 import { connect, OPERATOR_PASSWORD, startMysql } from "../support/mysql.ts";
-import { classReaches, Namespace } from "../support/namespace.ts";
+import { classReaches, Namespace, until } from "../support/namespace.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { startPostgres } from "../support/postgres.ts";
 import { run } from "../support/process.ts";
@@ -42,7 +43,6 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
     use(startMysql("mariadb")),
   ]);
   await succeeds(helm(["install", NAME, CHART, "-n", SYSTEM, "--create-namespace"], kube));
-  stack.use(await startDeployed(kube, SYSTEM, NAME));
   const [ns, system] = [new Namespace(kube, "default"), new Namespace(kube, SYSTEM)];
   const cwd = kube.dir;
   const files = await ProductionFiles.copyTo(cwd);
@@ -58,25 +58,38 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
   }
   const withLogin = (block: string, port: number, password: string) =>
     block.replace("=HOST", `=127.0.0.1 --from-literal=port=${port}`).replace("=PASSWORD", `='${password}'`);
-  const defaults = () =>
-    ns.kubectl(
-      "get edbclass -o jsonpath={.items[?(@.metadata.annotations.db\\.my\\.domain/is-default-class)].metadata.name}",
-    );
+  const [showDefault, applyClass] = await blocksOf("set-up-server", "6. Make the class the default");
+  const defaults = () => succeeds(paste(showDefault!));
+  const addToClass = (fragment: string) => editCommand("examples/production/class.yaml", fragment);
   const classSecret = () => system.secret("postgres-servers");
   const [createLogin] = await blocksOf("set-up-server", "1. Create the operator's login", "sql");
   await sql(server, createLogin!.replace("…", PASSWORD));
   await sql(second, createLogin!.replace("…", "second"));
 
+  // The operator starts after this step, so that it does not call AWS.
+  await step("the RDS guide creates the Secret that its class names", async () => {
+    await untilServed(kube);
+    await Deno.copyFile(`${ROOT}examples/rds.yaml`, `${cwd}/examples/rds.yaml`);
+    for (const block of await blocksOf("use-rds", "Set up the class")) await succeeds(paste(block));
+    const name = await ns.kubectl("get edbclass rds -o jsonpath={.spec.credentialsSecretRef.name}");
+    assertEquals(await system.secret(name), { AWS_ACCESS_KEY_ID: "ID", AWS_SECRET_ACCESS_KEY: "KEY" });
+    await succeeds(paste("kubectl delete -f examples/rds.yaml"));
+  });
+  stack.use(await startDeployed(kube, SYSTEM, NAME));
+
   await step(
     "setting up MySQL after PostgreSQL creates a MySQL database, and keeps the default class",
     async () => {
       const [store] = await blocksOf("set-up-server", "3. Store the login");
-      const [create, makeDefault] = await blocksOf("set-up-server", "4. Create a class and a database");
-      await succeeds(paste(withLogin(store!, server.port, PASSWORD) + create + makeDefault));
+      const [create] = await blocksOf("set-up-server", "4. Create a class and a database");
+      await succeeds(paste(withLogin(store!, server.port, PASSWORD) + create));
+      assertEquals(await defaults(), "");
+      const [annotation] = await blocksOf("set-up-server", "6. Make the class the default", "yaml");
+      await succeeds(paste(addToClass(annotation!) + applyClass));
       const [forMysql] = await blocksOf("set-up-server", "MySQL and MariaDB");
       const filledIn = withLogin(forMysql!, mariadb.port, OPERATOR_PASSWORD)
         .replace("engine: mysql", "engine: mariadb").replace('"8"', `"${parseInt(mariadb.version)}"`);
-      await succeeds(paste(filledIn + makeDefault!.replace("postgres", "mysql")));
+      await succeeds(paste(filledIn));
       using session = await connect({ uri: (await ns.secret("wiki-connection"))!.uri! });
       await session.sql("CREATE TABLE t (n int)");
       assertEquals(await defaults(), "postgres");
@@ -149,7 +162,8 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
         "CREATE ROLE monitor; ALTER ROLE monitor SET search_path = pg_catalog; CREATE ROLE pgbouncer",
       );
       await setParameters({ connectRoles: "monitor" });
-      await files.replace("class", "# connectRoles: ", "connectRoles: monitor,");
+      const [fragment] = await production("Let your own roles connect", "yaml");
+      await succeeds(paste(addToClass(fragment!.replace("connectRoles: ", "$&monitor,"))));
       await fails(block!, variables);
       const roles = "SELECT rolname, rolconfig FROM pg_roles WHERE rolname IN ('backup', 'pgbouncer')";
       assertEquals([await listed(), await sql(server, roles)], ["monitor", [{
@@ -162,7 +176,8 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
       await succeeds(paste(block!, variables));
       assertEquals(await listed(), "monitor,backup,pgbouncer");
       assertEquals(await outcome(server, { user: "backup", password: "it's", database: "postgres" }), "ok");
-      await setParameters({ connectRoles: null });
+      await files.replace("class", /^ +connectRoles:.*\n/m, "");
+      await succeeds(paste(applyClass!));
     },
   );
   await step("a failed backup keeps the previous one, and a missing token keeps the password", async () => {
@@ -177,6 +192,46 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
     assertEquals(await Deno.readTextFile(`${cwd}/server.sql`), "previous");
     await fails((await production("Log in with a short-lived token"))[0]!);
     assertEquals((await classSecret())!.password, PASSWORD);
+  });
+  await step(
+    "a pooler's address reaches the Secrets, and goes when it is removed from the file",
+    async () => {
+      const publishes = (host: string) =>
+        until(`the Secret has ${host}`, async () => {
+          await paste("kubectl edb reconcile orders");
+          return (await ns.secret("orders-connection"))!.host === host;
+        });
+      const [fragment] = await production("Pool connections with PgBouncer", "yaml");
+      const [apply] = await production("Pool connections with PgBouncer");
+      await succeeds(paste(addToClass(fragment!) + apply));
+      await publishes("pgbouncer.example.com");
+      await files.replace("class", /^ +clientEndpoint:.*\n/m, "");
+      await succeeds(paste(apply!));
+      await publishes("127.0.0.1");
+    },
+  );
+  await step("the exemptions from a policy admit only the operator and its Jobs", async () => {
+    const [exemptions] = await blocksOf("install", "Exempt the operator from your own policies", "yaml");
+    const common = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name: "strict" } };
+    const rule = { apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["secrets"] };
+    const spec = {
+      ...parseManifests(exemptions!)[0]!.spec,
+      matchConstraints: { resourceRules: [rule] },
+      validations: [{ expression: "false" }],
+    };
+    await applyAll(kube, [
+      { ...common, kind: "ValidatingAdmissionPolicy", spec },
+      {
+        ...common,
+        kind: "ValidatingAdmissionPolicyBinding",
+        spec: { policyName: "strict", validationActions: ["Deny"] },
+      },
+    ]);
+    const create = "kubectl create secret generic other --dry-run=server";
+    await until("the policy applies", async () => (await paste(create)).code !== 0);
+    await succeeds(paste(`${create} -n ${JOB_NAMESPACE}`));
+    await succeeds(paste("kubectl edb rotate orders")); // This creates a Secret for the pending password.
+    await ns.kubectl("delete validatingadmissionpolicybinding strict");
   });
 
   const [append] = await production("Add a server");
@@ -225,7 +280,6 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
   await step(
     "applying the production files again keeps what other guides have added to the class",
     async () => {
-      await files.replace("class", "connectRoles:", "# connectRoles:");
       await ns.kubectl(
         'patch edbclass postgres --field-manager=edb --type=merge -p {"spec":{"recovery":{"previousClusters":["lost"]}}}',
       );

@@ -43,7 +43,6 @@ Deno.test("connectRoles lets the platform back up and pool a server", async (t) 
   const files = await ProductionFiles.copyTo(cluster.dir);
   await files.replace("class", "name: postgres-servers", "name: account");
   await files.replace("class", "name: postgres", "name: production");
-  await files.uncomment("class", "connectRoles");
   const guide = (await read(GUIDE)).replaceAll("edbclass postgres", "edbclass production")
     .replaceAll("externaldatabase-system patch secret postgres-servers", "default patch secret account");
   const follow = (heading: string) =>

@@ -65,7 +65,7 @@ Deno.test("the administrator's and the developer's guides work one after another
   ]);
   const ns = new Namespace(kube, "default");
   const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
-  const files = await ProductionFiles.copyTo(directory, { version: "15" });
+  await ProductionFiles.copyTo(directory, { version: "15" });
   const env = {
     ...shellEnv(await installPlugin(directory), dirname(kube.kubectlBin), dirname(await helmBinary())),
     KUBECONFIG: kube.kubeconfig,
@@ -107,6 +107,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     stack.use(await startDeployed(kube, SYSTEM, NAME, {}, operatorJobs(kube.dir)));
     await reader.follow(SETUP, "3. Store the login");
     await reader.follow(SETUP, "4. Create a class and a database");
+    await reader.follow(SETUP, "6. Make the class the default");
   });
   await step("import, observe and repoint", async () => {
     for (const name of ["legacy", "billing", "restored"]) await handmake(name);
@@ -131,7 +132,6 @@ Deno.test("the administrator's and the developer's guides work one after another
   await step("prepare for production", async () => {
     await reader.follow(PRODUCTION, "Set limits");
     await sql(server, await blockWith("docs/reference/postgres.md", "REVOKE"));
-    await files.uncomment("class", "connectRoles");
     await reader.follow(PRODUCTION, "Let your own roles connect");
     const closed = "SELECT 1 FROM pg_database WHERE NOT has_database_privilege('backup', oid, 'CONNECT')";
     await until("the backup role can connect", async () => (await sql(server, closed)).length === 0);
@@ -145,7 +145,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(PRODUCTION, "Add a server");
     assertEquals(await reader.query("SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user"), "20");
 
-    await files.uncomment("values", "serviceMonitor", "prometheusRule", "grafanaDashboard");
+    await reader.follow(PRODUCTION, "Turn on monitoring");
     assertStringIncludes(
       await reader.run(`helm template deploy/helm/${NAME} -f examples/production/values.yaml`),
       "kind: PrometheusRule",

@@ -22,6 +22,11 @@ import { LONG } from "../../support/long.ts";
 import { ProductionFiles } from "./production_files.ts";
 
 const SETUP = await read("docs/tasks/administrator/set-up-server.md");
+const CONNECT = await readSection("docs/tasks/administrator/set-up-server.md", "5. Connect an application");
+const MAKE_DEFAULT = await readSection(
+  "docs/tasks/administrator/set-up-server.md",
+  "6. Make the class the default",
+);
 const IMPORT = await readSection("docs/tasks/administrator/import.md", "Import a database");
 const CLOSE = await readSection("docs/tasks/administrator/import.md", "Close the database to other tenants");
 const VERIFY = await readSection(
@@ -54,7 +59,6 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
   const step = inOrder(t);
   const { engine, version, port, admin, query, handmake } = subject;
   const isPostgres = engine === "postgres";
-  const own = isPostgres ? "default" : SYSTEM;
   const kube = stack.use(await startKube());
   const ns = new Namespace(kube, "default");
   const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
@@ -67,10 +71,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
   const shell = { directory, env: { ...path, KUBECONFIG: kube.kubeconfig, EDB_LISTEN: "127.0.0.1:0" } };
   const run = (script: string) => runDocument("commands", ["```sh", script, "```", ""].join("\n"), shell);
   const adapt = (page: string) =>
-    page.replaceAll("postgres", engine).replace(/"(16|8)"/, `"${version}"`).replace(
-      `-n ${SYSTEM}`,
-      `-n ${own}`,
-    )
+    page.replaceAll("postgres", engine).replace(/"(16|8)"/, `"${version}"`)
       .replace("=HOST", `=127.0.0.1 --from-literal=port=${port}`).replace(
         "=PASSWORD",
         `=${OPERATOR_PASSWORD}`,
@@ -101,7 +102,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     }
     await retry(name);
   }
-  const [local, withHelm, , moveSecret] = blocks(SETUP, "shell");
+  const [local, withHelm] = blocks(SETUP, "shell");
   const trial = stack.use(new AsyncDisposableStack());
   async function install() {
     await run(withHelm!.replace(/^docker .*/, ""));
@@ -110,16 +111,19 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
 
   await step("the set-up page gives an application its database", async () => {
     if (isPostgres) {
-      const [crds, start] = local!.split("\n");
-      await run(crds!);
+      const [prepare, start] = local!.split(/&&\s+(?=deno)/);
+      await run(prepare!);
       trial.use(startShell(start!, shell));
     } else await install();
     await untilServed(kube);
     const [forPostgres, forMysql] = SETUP.split("## MySQL and MariaDB");
-    const makeDefault = blocks(forPostgres!, "sh").at(-1)!;
     await runDocument("set-up-server.md", adapt(isPostgres ? forPostgres! : forMysql!), shell);
-    if (!isPostgres) await run(adapt(makeDefault));
-    const { name, key } = parseManifests(blocks(SETUP, "yaml")[0]!)[0]!.env[0].valueFrom.secretKeyRef;
+    if (!isPostgres) {
+      const [manifest] = /^apiVersion.*?(?=^---)/ms.exec(forMysql!)!;
+      await Deno.writeTextFile(`${directory}/examples/production/class.yaml`, manifest);
+      await runDocument("set-up-server.md", MAKE_DEFAULT, shell);
+    }
+    const { name, key } = parseManifests(blocks(CONNECT, "yaml")[0]!)[0]!.env[0].valueFrom.secretKeyRef;
     await query((await ns.secret(isPostgres ? name : "wiki-connection"))![key]!, "CREATE TABLE t (n int)");
     await classReaches(kube, engine, "Configured", "True/Configured");
     await apply("named", { username: "db_named" });
@@ -291,7 +295,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     const servers = `${engine}://edb_operator:${OPERATOR_PASSWORD}@127.0.0.1:${port}\n${await subject
       .second()}`;
     const data = JSON.stringify({ data: { servers: btoa(servers) } });
-    await new Namespace(kube, own).kubectl(`patch secret ${engine}-servers -p ${data}`);
+    await new Namespace(kube, SYSTEM).kubectl(`patch secret ${engine}-servers -p ${data}`);
     const reachable = () => ns.kubectl(`get edbclass ${engine} -o jsonpath={.status.servers[*].reachable}`);
     await until("both servers are listed", async () => await reachable() === "true true", 90_000);
     await grant(other, "db_watched");
@@ -323,7 +327,6 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     const uri = await uriOf("orders");
     await trial.disposeAsync();
     await install();
-    await run(moveSecret!);
     await ns.patch("orders", { spec: { sizeGb: 21 } });
     await ns.waitFor("orders", (each) => each?.status?.observed?.sizeGb === 21);
     await query(uri, "SELECT * FROM t");

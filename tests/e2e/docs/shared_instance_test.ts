@@ -75,7 +75,7 @@ Deno.test("an RDS resource's Secret backs a class, also after a rotation", { ign
   await cluster.until("the new password", () => password !== first);
   await sql(server, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'master'");
   await cluster.create("later", { className: "shared" });
-  for (const name of ["orders", "later"]) {
+  for (const name of ["wiki", "later"]) {
     const secret = await cluster.secret(name);
     assert(await logsIn(server, secret["username"]!, secret["password"]!));
   }

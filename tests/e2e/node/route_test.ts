@@ -1,7 +1,7 @@
 /** Follows the administrator's guides in order, in real pods, and restarts an application after each. */
 import { dirname } from "node:path";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { checkOut, shellEnv, startShell } from "../../docs/run.ts";
+import { checkOut, editCommand, shellEnv, startShell } from "../../docs/run.ts";
 import { blockWith, codeBlocks, read, readSection } from "../../docs/support.ts";
 import { client } from "../deploy/support.ts";
 import { ProductionFiles } from "../docs/production_files.ts";
@@ -34,6 +34,7 @@ function fillIn(text: string): string {
     .replace("=HOST", `=db1.${SYSTEM}.svc`)
     .replace("example.com", `${SYSTEM}.svc`)
     .replace(/(?<=[=:])PASSWORD|(?<=')…/, PASSWORD)
+    .replace("Gb: SIZE", "Gb: 4")
     .replace("--version=18", "--version=17");
 }
 
@@ -82,7 +83,7 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     LOST: first.address,
   };
   const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
-  const files = await ProductionFiles.copyTo(directory, { bucket: bucket.name, registry: "" });
+  await ProductionFiles.copyTo(directory, { bucket: bucket.name, registry: "" });
   const shell = { directory, env };
   const reader = new Reader(shell, fillIn);
   const createLogin = fillIn(await blockWith(SETUP, "CREATE ROLE"));
@@ -105,7 +106,7 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     const { Rules } = await s3.client.getBucketLifecycleConfiguration({ Bucket: bucket.name });
     assertEquals(Rules![0]!.NoncurrentVersionExpiration, { NoncurrentDays: 30 });
     await reader.follow(SETUP, "4. Create a class and a database");
-    await files.uncomment("class", "annotations");
+    await reader.follow(SETUP, "6. Make the class the default");
     // A database that is being updated sees a change of its class only at the next poll, by default after 5 minutes.
     await admin.ok('patch edbclass postgres --type=merge -p {"spec":{"defaults":{"pollInterval":"30s"}}}');
     await application.deploy();
@@ -145,7 +146,10 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
 
   await step("replace the keys with a role, which all later Jobs use", async () => {
     await s3.allow(bucket, "read", "write");
-    await reader.run(await roleCommand("helm upgrade"), { STS_URL: s3.endpoint });
+    const values = (await roleCommand("webIdentity")).replace(/https:\S+/, s3.endpoint);
+    await reader.run(
+      editCommand("examples/production/values.yaml", values) + await roleCommand("helm upgrade"),
+    );
     await settledPods(kube, SYSTEM, NAME);
     await reader.run(await roleCommand("patch secret"), { ROLE_ARN });
     const secret = (await new Namespace(kube, SYSTEM).secret("backups"))!;
@@ -156,7 +160,6 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     "a full trial runs the tenant's code without the bucket's keys, and without an identity",
     async () => {
       await first.sql("CREATE ROLE hold");
-      await files.replace("class", "# verifyMaxSizeGb: SIZE", "verifyMaxSizeGb: 4");
       await reader.follow(BACKUPS, "Let trials load the rows");
       const sleepers = "SELECT wait_event FROM pg_stat_activity";
       await until(
@@ -177,7 +180,6 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
   );
 
   await step("prepare for production: a restricted operator lets a namespace go", async () => {
-    await files.uncomment("class", "connectRoles");
     await reader.follow(PRODUCTION, "Let your own roles connect");
     await first.sql(await blockWith("docs/reference/postgres.md", "REVOKE"));
     const team = await Namespace.create(kube);
@@ -189,10 +191,9 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
       POD_TIMEOUT_MS,
     );
     await reader.follow(PRODUCTION, "Back up the server");
-    await files.uncomment("values", "connectionSecrets", "classSecrets", "allowNet");
-    await files.replace("values", "HOST:PORT", first.address);
-    await files.replace("values", /BUCKET.*:443/, S3_ADDRESS.join(":"));
-    await reader.follow(PRODUCTION, "Restrict the operator");
+    const withHosts = (text: string) =>
+      text.replace("HOST:PORT", first.address).replace(/BUCKET.*:443/, S3_ADDRESS.join(":"));
+    await new Reader(shell, withHosts).follow(PRODUCTION, "Restrict the operator");
     await settledPods(kube, SYSTEM, NAME);
     const access = await admin.run(
       `auth can-i get secrets -n kube-system --as=system:serviceaccount:${SYSTEM}:${NAME}`,
