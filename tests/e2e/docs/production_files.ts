@@ -36,4 +36,8 @@ export class ProductionFiles {
     assertNotEquals(after, before, `${path} lacks ${old}`);
     await Deno.writeTextFile(path, after);
   }
+
+  async uncomment(file: File, ...keys: string[]): Promise<void> {
+    for (const key of keys) await this.replace(file, `# ${key}:`, `${key}:`);
+  }
 }

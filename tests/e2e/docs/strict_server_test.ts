@@ -123,7 +123,7 @@ for (const major of [15, 18] as const) {
     await step("a backup passes its trial, and can be restored", async () => {
       await reader.run("kubectl edb backup orders");
       const isVerified = async () =>
-        backupsIn((await ns.get("orders"))!.status!)![0]!.verifiedAt !== undefined;
+        backupsIn((await ns.get("orders"))!.status!)!.some(({ verifiedAt }) => verifiedAt);
       await until("the trial has passed", isVerified, 120_000);
       await reader.query("DROP TABLE orders");
       await reader.run("kubectl edb restore orders --from backup/latest --yes");
