@@ -1,6 +1,6 @@
 # A class for a MySQL or MariaDB server, and a database with a chosen name.
-# Create the operator's login as in docs/tasks/administrator/set-up-server.md, and then its Secret. With Helm, use -n externaldatabase-system.
-#   kubectl -n default create secret generic mysql-servers \
+# Create the operator's login as in docs/tasks/administrator/set-up-server.md, and then its Secret.
+#   kubectl -n externaldatabase-system create secret generic mysql-servers \
 #     --from-literal=host=HOST --from-literal=username=edb_operator --from-literal=password=PASSWORD
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabaseClass

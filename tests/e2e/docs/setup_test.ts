@@ -134,8 +134,12 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     const example = adapt(await read(`examples/${engine}.yaml`));
     await run(`kubectl apply -f - <<'EOF'\n${example}EOF`);
     await ns.ready(isPostgres ? "search" : "shop");
-    if (!isPostgres) return;
-    await run("kubectl apply -f examples/classes.yaml; kubectl wait --for=condition=Ready edbclass --all");
+    if (isPostgres) {
+      await run("kubectl apply -f examples/classes.yaml; kubectl wait --for=condition=Ready edbclass --all");
+    } else {
+      // The example has replaced the class's manifest, and the later steps need a default class.
+      await ns.kubectl("annotate edbclass mysql db.my.domain/is-default-class=true");
+    }
   });
   await step("the import guide gives a Secret and no drift, and changes no password", async () => {
     await handmake("legacy");
