@@ -66,7 +66,7 @@ Deno.test("the administrator's and the developer's guides work one after another
   ]);
   const ns = new Namespace(kube, "default");
   const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
-  const files = await ProductionFiles.copyTo(directory, { version: "15" });
+  await ProductionFiles.copyTo(directory, { version: "15" });
   const env = {
     ...shellEnv(await installPlugin(directory), dirname(kube.kubectlBin), dirname(await helmBinary())),
     KUBECONFIG: kube.kubeconfig,
@@ -108,6 +108,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     stack.use(await startDeployed(kube, SYSTEM, NAME, {}, operatorJobs(kube.dir)));
     await reader.follow(SETUP, "3. Store the login");
     await reader.follow(SETUP, "4. Create a class and a database");
+    await reader.follow(SETUP, "6. Make the class the default");
   });
   await step("import, observe and repoint", async () => {
     await reader.run("cp examples/production/class.yaml in-git.yaml");
@@ -134,7 +135,6 @@ Deno.test("the administrator's and the developer's guides work one after another
   await step("prepare for production", async () => {
     await reader.follow(PRODUCTION, "Set limits");
     await sql(server, await blockWith("docs/reference/postgres.md", "REVOKE"));
-    await files.uncomment("class", "connectRoles");
     await reader.follow(PRODUCTION, "Let your own roles connect");
     const closed = "SELECT 1 FROM pg_database WHERE NOT has_database_privilege('backup', oid, 'CONNECT')";
     await until("the backup role can connect", async () => (await sql(server, closed)).length === 0);
@@ -148,7 +148,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(PRODUCTION, "Add a server");
     assertEquals(await reader.query("SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user"), "40");
 
-    await files.uncomment("values", "serviceMonitor", "prometheusRule", "grafanaDashboard");
+    await reader.follow(PRODUCTION, "Turn on monitoring");
     assertStringIncludes(
       await reader.run(`helm template deploy/helm/${NAME} -f examples/production/values.yaml`),
       "kind: PrometheusRule",
