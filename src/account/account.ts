@@ -123,7 +123,6 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
       log,
       resources: link,
       inventory: this.inventory,
-      client: () => this.client,
       listener: this,
     });
     const periodMs = () => this.#periodMs;

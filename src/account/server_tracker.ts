@@ -4,14 +4,13 @@
  * @module
  */
 import type { HeldDatabase } from "../api/class_schema.ts";
-import { ANNOTATION } from "../api/constants.ts";
+import { NEW_IDENTITY_ADVICE } from "../api/server_list.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { serverOf, type ServerStatus } from "../providers/provider.ts";
 import type { ServerView } from "../resource/view.ts";
 import type { Services } from "../telemetry/services.ts";
 import { LONG_AGO } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
-import type { ProviderClient } from "./calls/client.ts";
 import { heldBy } from "./databases/held_databases.ts";
 import type { Inventory } from "./databases/inventory.ts";
 import type { ListResult } from "./polling/poller.ts";
@@ -29,8 +28,6 @@ export interface ServerListener {
 export interface ServerTrackerOptions extends Pick<Services, "clock" | "log"> {
   readonly resources: Pick<AccountResources, "own">;
   readonly inventory: Pick<Inventory, "databases">;
-  /** A function, because the client is created after the tracker. */
-  readonly client: () => ProviderClient;
   readonly listener: ServerListener;
 }
 
@@ -92,9 +89,9 @@ export class ServerTracker {
 
   #review(): void {
     if (this.#reported === undefined) return;
-    const { clock, log, resources, client, listener } = this.options;
+    const { clock, log, resources, listener } = this.options;
     const before = this.#reviewed;
-    const reviewed = closeReplacements(this.#reported, resources.own(), client());
+    const reviewed = closeReplacements(this.#reported, resources.own());
     this.#reviewed = reviewed;
     this.servers = this.#withCounts(reviewed);
     if (equal(before, reviewed)) return;
@@ -140,7 +137,6 @@ function idsOn(server: string | undefined, databases: readonly { id?: string | u
 function closeReplacements(
   servers: readonly ServerStatus[],
   resources: Iterable<ExternalDatabase>,
-  { hasTransfers, databaseClass }: ProviderClient,
 ): readonly ServerStatus[] {
   const listed = new Set(servers.map(({ identity }) => identity));
   const formerAt = new Map<string | undefined, string>();
@@ -153,16 +149,11 @@ function closeReplacements(
   for (const { identity, endpoint, spare } of servers) {
     if (identity === undefined && !spare) formerAt.delete(endpoint);
   }
-  const recovery = hasTransfers
-    ? `run "kubectl edb recover ${databaseClass}"`
-    : "load backups into new resources";
   return servers.map((server) => {
     const former = formerAt.get(server.endpoint);
     if (former === undefined || server.problem !== undefined) return server;
-    const closed = `Server ${server.address} has a new identity, so nothing is created there. ` +
-      `If its data is lost, an administrator must ${recovery}. ` +
-      `If the data was carried over, or only the operator's records are lost, add identity=${former} to the server's URL instead. ` +
-      `To give up a lost database, delete its resource and set the annotation ${ANNOTATION.abandon} to its UID`;
+    const closed = `The server at ${server.address} is not the one that held this class's databases ` +
+      `(identity=${former}), so nothing is created there. ${NEW_IDENTITY_ADVICE}`;
     return { ...server, closed, takesRecoveries: server.closed === undefined };
   });
 }

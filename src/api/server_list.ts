@@ -244,3 +244,7 @@ export function isHost(text: string): boolean {
 export function isPort(text: string): boolean {
   return isEndpoint(`host:${text}`);
 }
+
+/** What to do when another server responds at a known address. It may have the data, as after `pg_upgrade`. */
+export const NEW_IDENTITY_ADVICE = "Ask an administrator whether it was upgraded or replaced. " +
+  "Both cases are in docs/reference/database-servers.md#when-a-server-has-a-new-identity";

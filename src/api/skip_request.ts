@@ -13,13 +13,8 @@ import type { ExternalDatabase } from "./schema.ts";
 /** Later entries are ignored, because a tenant can write any number, and each is compared on every reconcile. */
 const MAX_ENTRIES = 100;
 
-/** A resource, which may not exist yet. */
-interface Named {
-  readonly metadata: Pick<ExternalDatabase["metadata"], "namespace" | "name" | "annotations">;
-}
-
 /** Returns the entries of the annotation. */
-export function skipEntries({ metadata }: Named): string[] {
+export function skipEntries({ metadata }: ExternalDatabase): string[] {
   return metadata.annotations?.[ANNOTATION.skipDatabase]?.split(/[\s,]+/, MAX_ENTRIES).filter(Boolean) ?? [];
 }
 
@@ -31,17 +26,18 @@ export function endsWait(object: ExternalDatabase): boolean {
   return skipEntries(object).includes(object.metadata.uid);
 }
 
-/** Returns the command that adds these IDs to the annotation. */
-export function skipCommand(object: Named, ids: readonly string[]): string {
-  const entries = new Set([...skipEntries(object), ...ids]);
-  return annotateCommand(object, `--overwrite ${ANNOTATION.skipDatabase}=${shellWord([...entries].join())}`);
+/** Has the commands that set the annotation. No message has them, because a user must read the warnings first. */
+export const SKIP_GUIDE = "docs/reference/databases.md#skipping-data";
+
+/** The last sentence for a resource that waits for a server or bucket that cannot be read. */
+export const END_WAIT_ADVICE = `To go on without any earlier data, see ${SKIP_GUIDE}.`;
+
+/** Returns the clause that tells a user to skip these databases. The value is safe to paste into a shell. */
+export function skipAdvice(ids: readonly string[]): string {
+  return `skip the ID ${shellWord([...new Set(ids)].join())} as described in ${SKIP_GUIDE}`;
 }
 
 /** Returns the command that removes the annotation. */
-export function unskipCommand(object: ExternalDatabase): string {
-  return annotateCommand(object, `${ANNOTATION.skipDatabase}-`);
-}
-
-function annotateCommand({ metadata: { name, namespace } }: Named, change: string): string {
-  return `kubectl annotate edb ${name} -n ${namespace} ${OWN_FIELD_MANAGER} ${change}`;
+export function unskipCommand({ metadata: { name, namespace } }: ExternalDatabase): string {
+  return `kubectl annotate edb ${name} -n ${namespace} ${OWN_FIELD_MANAGER} ${ANNOTATION.skipDatabase}-`;
 }

@@ -4,9 +4,10 @@
  *
  * @module
  */
-import { assert } from "@std/assert";
+import { assertMatch, assertNotMatch } from "@std/assert";
 import { ANNOTATION } from "../../src/api/constants.ts";
-import type { ExternalDatabaseSpec } from "../../src/api/schema.ts";
+import type { ExternalDatabase, ExternalDatabaseSpec } from "../../src/api/schema.ts";
+import { SKIP_GUIDE, skipEntries } from "../../src/api/skip_request.ts";
 import type { World } from "./world.ts";
 
 /** Returns the metadata of a manifest that skips these databases. */
@@ -14,21 +15,30 @@ export function skipping(...ids: string[]) {
   return { annotations: { [ANNOTATION.skipDatabase]: ids.join() } };
 }
 
-/** Returns the arguments of the `kubectl annotate` command in a message, if it has one. */
-export function annotateArguments(message: string): string[] | undefined {
-  return /"kubectl (annotate [^"]+)"/.exec(message)?.[1]?.split(" ");
+/** Returns the IDs that a message says to skip, separated by commas. */
+export function idsToSkip(message: string): string | undefined {
+  return /skip the ID (\S+)/.exec(message)?.[1];
 }
 
-/**
- * Waits until the message of the resource's `Synced` condition recommends a `kubectl annotate` command. Then
- * sets or removes the `skip-database` annotation, as that command would.
- */
+/** Returns the annotation that the command in "Skipping data" sets. Tests with kubectl run that command instead. */
+export function advisedSkip(object: ExternalDatabase, message: string): Record<string, string> {
+  return skipping(...skipEntries(object), idsToSkip(message) ?? object.metadata.uid).annotations;
+}
+
+/** Waits until the resource's `Synced` condition says how to set or remove the annotation, and does that. */
 export async function followSkipAdvice(world: World, name = "orders"): Promise<void> {
-  await world.until(`${name} to advise an annotation`, () => !!annotateArguments(world.message(name)));
-  const [key, value] = annotateArguments(world.message(name))!.at(-1)!.split("=");
-  assert(key === ANNOTATION.skipDatabase + (value === undefined ? "-" : ""), key);
-  if (value === undefined) removeSkip(world, name);
-  else world.store.annotate(world.get(name)!.metadata, { [key]: value });
+  const says = (text: string) => world.message(name).includes(text);
+  const removal = `${ANNOTATION.skipDatabase}-"`;
+  await world.until(`${name} to advise an annotation`, () => says(removal) || says(SKIP_GUIDE));
+  if (says(removal)) return removeSkip(world, name);
+  const object = world.get(name)!;
+  world.store.annotate(object.metadata, advisedSkip(object, world.message(name)));
+}
+
+/** Asserts that a message about an outage says who can end it, and only then links to the way that starts empty. */
+export function assertOffersNoSkipCommand(message: string): void {
+  assertMatch(message, /administrator.*#skipping-data\.$/);
+  assertNotMatch(message, /kubectl/);
 }
 
 /** Removes the `skip-database` annotation from a resource. */

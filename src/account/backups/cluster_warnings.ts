@@ -24,7 +24,7 @@ const WARNINGS = {
   ],
   later: [
     "These unlisted clusters have recovered or taken over databases of this class",
-    "After a rehearsal, remove its folder from the bucket. Otherwise, check which databases the applications use.",
+    "Check which databases the applications use. Only if a cluster was a rehearsal, remove its folder from the bucket.",
   ],
 } as const;
 

@@ -38,7 +38,7 @@ export async function authorizeNamespace(
   if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found;
   throw notAllowed(
     `Class ${quote(name)} does not allow namespace ${quote(namespace)}. Use another class, or ask an ` +
-      "administrator for access.",
+      "administrator for access, which the class's spec.allowed.namespaceSelector controls.",
   );
 }
 

@@ -8,8 +8,7 @@ import { originOf } from "../../api/copy.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
 import { canonicalEngine } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { skipEntries } from "../../api/skip_request.ts";
-import { endWaitAdvice } from "../../resource/conditions/predecessors.ts";
+import { END_WAIT_ADVICE, skipEntries } from "../../api/skip_request.ts";
 import { causeThen } from "../../resource/conditions/provider_failure.ts";
 import { mustAwait } from "../../resource/model/choice.ts";
 import { requestSettings } from "../../resource/model/drift.ts";
@@ -77,7 +76,7 @@ export async function create(run: OperationRun): Promise<void> {
     }).catch((error: unknown) => {
       if (log.sent("create") !== earlier) rememberAccount(run);
       if (!(error instanceof ProviderError && error.code === "RecordsLost")) throw error;
-      const message = causeThen(error.message, endWaitAdvice(object));
+      const message = causeThen(error.message, END_WAIT_ADVICE);
       throw new OperationError("retryable", message, { code: "DatabaseExists" });
     });
     // Mark the password as applied only if no earlier create can have succeeded. Otherwise, the provider

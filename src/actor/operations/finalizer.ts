@@ -67,7 +67,7 @@ async function checkEarlierClass({ env, stores, ctx, signal }: OperationRun): Pr
   throw notReturned(
     stores.context(),
     `The database of an earlier resource is in class ${quote(view.class.name)}, which does not allow this ` +
-      "namespace. Ask an administrator for access.",
+      "namespace. Ask an administrator for access, which the class's spec.allowed.namespaceSelector controls.",
   );
 }
 

@@ -97,7 +97,7 @@ function requireFit({ env, ctx: { object } }: OperationRun, subject: string, ori
   const max = env.view(object.metadata.uid).class.allowed?.sizeGb?.max ?? Infinity;
   if (sizeGb > max) {
     throw notAllowed(
-      `${subject} has ${sizeGb} GiB, but the class allows at most ${max}. Ask an administrator to change the class.`,
+      `${subject} has ${sizeGb} GiB, but the class allows at most ${max}. Ask an administrator to raise spec.allowed.sizeGb.max in the class.`,
     );
   }
 }

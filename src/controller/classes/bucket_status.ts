@@ -11,7 +11,7 @@ import {
   MAX_OTHER_CLUSTERS,
   MAX_UNRECOVERED,
 } from "../../api/backup_schema.ts";
-import { PATHS_SHOWN, removalCommand } from "../../api/backups.ts";
+import { PATHS_SHOWN } from "../../api/backups.ts";
 import type { Condition } from "../../api/schema.ts";
 import { normalize, oneLine } from "../../resource/conditions/condition.ts";
 
@@ -38,7 +38,7 @@ export function backupsReady(bucket: BucketReport): Verdict {
     reason,
     message: message + unclaimedNote(bucket),
   });
-  // The note's command removes backups, so it needs a current survey.
+  // The note can lead a person to remove backups, so it needs a current survey.
   if (problem !== undefined) {
     return { status: "False", reason: "BucketUnavailable", message: normalize(problem) };
   }
@@ -110,12 +110,12 @@ function somePaths(paths: readonly string[]): string {
   return paths.slice(0, PATHS_SHOWN).join(", ") + more;
 }
 
-function unclaimedNote({ url, survey }: BucketReport): string {
+function unclaimedNote({ survey }: BucketReport): string {
   const unclaimed = survey?.unclaimed.map(({ series }) => series) ?? [];
   if (unclaimed.length === 0) return "";
-  const command = removalCommand(`${url}/${unclaimed[0]}/`);
-  return ` The backups in ${somePaths(unclaimed)} never expire, ` +
-    "because their database was not purged and is on no listed server. " +
-    "They may be its last data. If its resource is missing, apply the manifest again to recover it. " +
-    `If nobody needs them, remove each folder, as in "${command}".`;
+  return ` The backups in ${
+    somePaths(unclaimed)
+  } never expire, because they may be the last data of a database ` +
+    "that is on none of the class's servers. To recover it, apply its manifest again. " +
+    "The other choices are in docs/reference/backups.md#unclaimed-backups.";
 }

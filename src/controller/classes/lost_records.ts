@@ -22,10 +22,8 @@ export function withRebuildAdvice(
   return { ...server, fault: { ...fault, message: `${fault.message}. ${advice}` } };
 }
 
-const WITHOUT_RESOURCE =
-  "No resource of this operator owns these databases, so it cannot rebuild their records. " +
-  "To keep a retained or deleted database without a backup, grant its ID in spec.adoption, and apply a resource " +
-  "with that ID as spec.providerId. Drop a database that nobody needs";
+const WITHOUT_RESOURCE = "The operator cannot rebuild them, because no resource owns these databases. " +
+  "If there is no backup, see docs/reference/database-servers.md#records";
 
 function rebuildAdvice(
   { metadata, status }: ExternalDatabase,
@@ -36,7 +34,7 @@ function rebuildAdvice(
   if (isRebuilding && ownerClass === className) {
     return `If the operator does not rebuild them, see the conditions of ${metadata.namespace}/${metadata.name}`;
   }
-  return `Without one, set the parameter rebuildRecords of class ${quote(ownerClass)} to "true"`;
+  return `If there is no backup, set the parameter rebuildRecords of class ${quote(ownerClass)} to "true"`;
 }
 
 /** Returns the database's name. The other parts of an ID can be lost together with the records. */

@@ -29,7 +29,7 @@ export function unlistedServerWarnings(
       const { name, identity, endpoint = "address unknown" } = group[0]!;
       return `Server ${identity} (${endpoint}) is not listed in the class's Secret, but has ${group.length} of its ` +
         `resources, such as ${name}. If it still exists, add it with "kubectl edb server add ${className}". ` +
-        "Otherwise, recover or abandon those resources.";
+        "If it is lost, see docs/tasks/administrator/recover.md.";
     },
   );
 }

@@ -7,7 +7,7 @@ import type { ClassBackupsStatus } from "../../api/backup_schema.ts";
 import { removalCommand } from "../../api/backups.ts";
 import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { formatQuantity } from "../../api/quantity.ts";
-import { skipCommand } from "../../api/skip_request.ts";
+import { skipAdvice } from "../../api/skip_request.ts";
 import { currentCondition, isLost, nameOf } from "../cluster/resource.ts";
 import type { Invocation } from "../invocation.ts";
 import { table } from "../status/format.ts";
@@ -100,13 +100,12 @@ function unrecoveredLines(
   const resource = all.find((each) => nameOf(each) === `${namespace}/${name}`);
   const heading =
     `${namespace}/${name} (${id}) exists only in the bucket. Its last backup is from ${lastBackupAt}.`;
-  const skip = skipCommand(resource ?? { metadata: database }, [id]);
+  const skip = skipAdvice([id]);
   if (resource === undefined) {
     return [
       heading,
       "  To recover it, apply its manifest again, and repeat the command.",
-      `  If its data now lives under another name, apply the manifest, run "${skip}", ` +
-      "and delete the resource once it is ready. That keeps the backups.",
+      `  If its data now lives under another name, ${skip}.`,
       `  If nobody needs it, remove its backups: ${paths.map(removalCommand).join(" && ")}`,
     ];
   }
@@ -116,7 +115,7 @@ function unrecoveredLines(
   return [
     heading,
     `  A resource has its name, but not its data. To choose a backup, run "kubectl edb restore ${name} -n ${namespace}".`,
-    `  If nobody needs that data, or it now lives under another name, run "${skip}".`,
+    `  If nobody needs that data, or it now lives under another name, ${skip}.`,
   ];
 }
 

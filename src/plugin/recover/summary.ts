@@ -50,7 +50,7 @@ export function printSummary(invocation: Invocation, survey: Survey, failures: F
     ...bucketProblems(survey),
     ...unreachableServers(survey.status).map(({ address }) => {
       const remove = kubectlCommand(invocation, `edb server remove ${className} ${address} --lost`);
-      return `${address} is unreachable. If it is lost, run "${remove}", and repeat the command.`;
+      return `${address} is unreachable. Bring it back if you can. If it is lost, run "${remove}", and repeat the command.`;
     }),
   ];
   for (const line of problems) print(line);
@@ -92,8 +92,12 @@ function otherWays(
   if (recoveryBlock && recoveryProblem && !problemOf(resource)?.includes(recoveryProblem)) {
     lines.push(recoveryProblem);
   }
+  if (recoveryBlock?.point !== undefined) {
+    const flags = recoveryBlock.clusters.map((id) => `--ignore-cluster=${id}`).join(" ");
+    lines.push(`Only if nobody needs the other cluster's data, as after a rehearsal, add ${flags}.`);
+  }
   if (recoveryBlock?.ends) {
-    lines.push("To reject one cluster's end for all databases, add --ignore-cluster with its ID.");
+    lines.push("To reject one cluster's version for all databases, add --ignore-cluster with its ID.");
   }
   if (failure !== undefined && transfer?.phase === "Failed" && transfer.source.backup !== undefined) {
     lines.push(`The backup was not loaded. ${UNLOADABLE_ADVICE}`);

@@ -10,10 +10,9 @@ import { type DatabaseRecord, userOf, usersOf } from "./record.ts";
 import { literal } from "./session.ts";
 import type { Users } from "./users.ts";
 
-const PRECAUTIONS = "If the code uses other databases, first grant that user access to them. " +
-  "Drop and create triggers under LOCK TABLES … WRITE, so that no row misses one. " +
-  "Calls of a routine fail briefly while it is recreated, and the grants on it must be repeated. " +
-  "See docs/tasks/administrator/import.md#change-the-definer-of-stored-code";
+const PRECAUTIONS =
+  "Triggers can miss rows unless they are recreated under LOCK TABLES, and calls of routines " +
+  "fail briefly, so follow docs/tasks/administrator/import.md#change-the-definer-of-stored-code";
 
 /** Throws if the database has such code. `username` is the chosen name of the `login` that asks for a password. */
 export async function refuseOtherDefiners(
@@ -25,7 +24,7 @@ export async function refuseOtherDefiners(
   const [object] = await users.storedCode("NOT IN", usersOf(record));
   if (object === undefined) return;
   const cause =
-    `The database has code that runs as another user, whose privileges applications could gain, such as ${object}.`;
+    `The database has code that runs as another user, such as ${object}. Applications could gain that user's privileges.`;
   // Only the main user's request has its chosen name, so no other may create it.
   if (login.user !== undefined && !await users.exists(userOf(record, 0))) {
     throw unsafe(`${cause} The main user's message has the fix`);
@@ -36,7 +35,7 @@ export async function refuseOtherDefiners(
   await users.reserve(definer);
   await users.grant(definer);
   const clause = `DEFINER = ${literal(definer)}`;
-  const fix = `Ask an administrator to give its views, routines, triggers and events ${clause}.`;
+  const fix = `Ask an administrator to give the database's views, routines, triggers and events ${clause}.`;
   throw unsafe(`${cause} ${fix} ${PRECAUTIONS}`);
 }
 

@@ -125,7 +125,7 @@ export function asProviderError(call: Call, error: unknown): unknown {
     return failure("busy", code, `${text} (to find the lock, see docs/reference/mysql.md#limits)`);
   }
   const hint = isError(error, "forbidden")
-    ? " (an administrator must check the grants in docs/reference/mysql.md)"
+    ? " (an administrator must check the grants in docs/reference/mysql.md#set-up-the-servers)"
     : "";
   return failure("rejected", code, text + hint);
 }

@@ -72,7 +72,7 @@ export const POOLER_ADVICE =
 /** Advice appended to the server's message. */
 const HINTS: Readonly<Record<string, string>> = {
   "08P01": `if this is PgBouncer, ${POOLER_ADVICE}`,
-  "42501": "an administrator must check the grants in docs/reference/postgres.md",
+  "42501": "an administrator must check the grants in docs/reference/postgres.md#set-up-the-servers",
   "55P03": "an open or prepared transaction holds a lock on the role, the database or one of its objects",
   "55006":
     "the database or template is in use by a replication slot, a subscription, a prepared transaction or a session that cannot be terminated",
@@ -92,6 +92,22 @@ function interpret({ routine, hint }: Error & { routine?: string; hint?: string 
   return { errorClass: state === "XX000" ? "rejected" : classifySqlState(state), hint: hint ?? HINTS[state] };
 }
 
+/** The cause and the fix for a login that `pg_hba.conf` refuses. The server's own message follows it. */
+export const LOGIN_NOT_ALLOWED = "The server's pg_hba.conf refuses a login that the operator needs. " +
+  "Ask an administrator to allow it, as described in docs/tasks/administrator/set-up-server.md#allow-the-logins. " +
+  "The error was:";
+
+/**
+ * Returns the message for an error with which `pg_hba.conf` has refused a login. A login that the operator created
+ * has only a password, so a rule with another method, such as `ident`, refuses it too.
+ */
+export function hbaRefusal(error: unknown, login: "operator" | "created"): string | undefined {
+  if (sqlState(error) !== "28000") return undefined;
+  const { message, routine } = error as Error & { routine?: string };
+  const isRefused = routine === "ClientAuthentication" || (login === "created" && routine === "auth_failed");
+  return isRefused ? `${LOGIN_NOT_ALLOWED} ${printable(message)}` : undefined;
+}
+
 /** Converts any error to a {@linkcode ProviderError}. An error from `beforeSend` is returned unchanged. */
 export function asProviderError(call: Call, error: unknown): unknown {
   if (error instanceof ProviderError || call.isFence(error)) return error;
@@ -106,7 +122,8 @@ export function asProviderError(call: Call, error: unknown): unknown {
   const state = sqlState(error);
   if (state !== undefined && error instanceof Error) {
     const { errorClass, hint } = interpret(error, state);
-    const text = `${printable(error.message)}${hint === undefined ? "" : ` (${printable(hint)})`}`;
+    const text = hbaRefusal(error, "operator") ??
+      `${printable(error.message)}${hint === undefined ? "" : ` (${printable(hint)})`}`;
     const ended = endsSession(state);
     const code = state === QUERY_CANCELED ? TIMED_OUT : state;
     return new ProviderError(ended ? lost : errorClass, text, { code, cause: error });
@@ -148,7 +165,8 @@ export function ignoreTenantError(error: unknown): void {
 export function asTenantError(call: Call, error: unknown): unknown {
   const converted = asProviderError(call, error);
   if (converted === error || call.signal.aborted || !(converted instanceof ProviderError)) return converted;
-  const { errorClass, message } = converted;
+  const { errorClass } = converted;
+  const message = hbaRefusal(error, "created") ?? converted.message;
   const misleading = errorClass === "unauthorized" || errorClass === "exists";
   const code = converted.code === TIMED_OUT ? TIMED_OUT : "TenantDatabase";
   return new TenantError(misleading ? "rejected" : errorClass, message, { code });

@@ -19,7 +19,7 @@ export interface LostRecords {
 export function describeLoss(label: string, { databases }: LostRecords): string | undefined {
   if (databases.length === 0) return undefined;
   return `The operator's records of ${databases.length} database(s) on server ${label} are lost, including ` +
-    `${listOf(databases)}. Restore the records from a backup`;
+    `${listOf(databases)}. An administrator must restore the records from a backup`;
 }
 
 /** Throws `retryable` if a lost database may be that of an earlier resource, whose name was like `generated`. */

@@ -143,7 +143,7 @@ const HINTS: Readonly<Record<string, string>> = {
   SnapshotFailed:
     "The database was not deleted. Wait for the retry, or set spec.deletionPolicy to Delete or Retain.",
   SnapshotExists:
-    "The database was not deleted. Remove the existing snapshot, or set spec.deletionPolicy to Delete or Retain.",
+    "The database was not deleted. To keep it, set spec.deletionPolicy to Retain. Otherwise, remove the existing snapshot if nobody needs it, or set the policy to Delete.",
 };
 
 /** The longest error that leaves room for the retry delay and the advice. */

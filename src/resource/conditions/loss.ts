@@ -4,7 +4,7 @@
  * @module
  */
 import { ANNOTATION, TAG } from "../../api/constants.ts";
-import { unskipCommand } from "../../api/skip_request.ts";
+import { END_WAIT_ADVICE, unskipCommand } from "../../api/skip_request.ts";
 import { newestFirst } from "../../backups/manifest.ts";
 import { isTrusted } from "../../backups/series.ts";
 import { quote } from "../../util/text.ts";
@@ -14,9 +14,9 @@ import { isNamed } from "../model/skips.ts";
 import { choiceOf, situationOf } from "../queries/choice.ts";
 import { lostBackups } from "../queries/loss.ts";
 import { type ConditionValue, no, transient, unknown } from "./condition.ts";
-import { endWaitAdvice, freshStartAdvice, otherTenant } from "./predecessors.ts";
+import { freshStartAdvice, otherTenant } from "./predecessors.ts";
 import { causeThen } from "./provider_failure.ts";
-import { recoveryAdvice } from "./recovery_advice.ts";
+import { ADD_SERVER_FIRST, recoveryAdvice } from "./recovery_advice.ts";
 
 /**
  * Returns the `AwaitingRecovery` condition if the resource is new, and an earlier database with its name
@@ -29,16 +29,16 @@ export function backupsExist(ctx: Context): ConditionValue | undefined {
   if (outdated !== undefined) {
     return no(
       "AwaitingRecovery",
-      `Database ${quote(outdated.id)} was replaced by one that has backups, but is on no listed server. ` +
-        "To recover that, ask an administrator to remove the older one's server from the class, restore only this " +
-        "resource, and list the server again. Meanwhile, kubectl edb recover would roll back its other databases. " +
-        "To use the older data instead, set spec.providerId to its ID.",
+      `Database ${quote(outdated.id)} was replaced in a move or a recovery, so its data may be outdated. ` +
+        "The newer database has backups, but is on none of the class's servers. Ask an administrator to get it back, " +
+        "as described in docs/reference/backups.md#if-a-server-has-an-outdated-database.",
     );
   }
   const fix = lostBackups(ctx).length > 0
-    ? recoveryAdvice(ctx)
+    ? recoveryAdvice(ctx, ADD_SERVER_FIRST)
     : [skippedBackups(ctx), backupObstacle(ctx, lost)].filter(Boolean).join(" ");
-  const cause = `A database with this namespace and name has backups, but is on no listed server. ${fix}`;
+  const cause =
+    `A database with this namespace and name has backups, but is on none of the class's servers. ${fix}`;
   return no("AwaitingRecovery", causeThen(cause, otherClusters(lost), freshStartAdvice(ctx)));
 }
 
@@ -51,8 +51,8 @@ function skippedBackups(ctx: Context): string | undefined {
   const skipped = situationOf(ctx).lost.find((each) => isNamed(ctx.object, each));
   if (skipped === undefined) return undefined;
   const cluster = quote(skipped.series[0]!.cluster);
-  return `The annotation ${ANNOTATION.skipDatabase} skips another one, from cluster ${cluster}. ` +
-    `If you want that one, run "${unskipCommand(ctx.object)}".`;
+  return `The annotation ${ANNOTATION.skipDatabase} skips another database with this name, from cluster ${cluster}. ` +
+    `If you want its data, run "${unskipCommand(ctx.object)}".`;
 }
 
 /**
@@ -75,24 +75,27 @@ export function otherClusters(lost: readonly LostDatabase[]): string | undefined
 export function awaitingBucket(ctx: Context): ConditionValue {
   const message = "Waiting for the list of the class's bucket, which may have backups of this database.";
   const problem = ctx.view.backups?.problem;
-  return problem === undefined
-    ? transient(unknown("Pending", message))
-    : unknown("ProviderUnavailable", causeThen(problem, message, endWaitAdvice(ctx.object)));
+  if (problem === undefined) return transient(unknown("Pending", message));
+  const effect =
+    "The resource waits until an administrator fixes this, because the bucket may have backups of its database.";
+  return unknown("ProviderUnavailable", causeThen(problem, effect, END_WAIT_ADVICE));
 }
 
 /** Says why the resource may not read the backups of these databases, and who can change that. */
 export function backupObstacle(ctx: Context, lost: readonly LostDatabase[]): string {
   const listed = lost.filter(({ isForeign }) => !isForeign);
   if (listed.length === 0) {
-    return "Only if this cluster replaces one that is gone for good, ask an administrator to add that one's ID to " +
-      `recovery.previousClusters in class ${quote(ctx.view.class.name)}.`;
+    return "The backups are from another cluster. Only if this cluster replaces that one for good, " +
+      `ask an administrator to add its ID to recovery.previousClusters in class ${
+        quote(ctx.view.class.name)
+      }.`;
   }
   if (listed.some(({ series }) => series.some(({ hasNewerFormat }) => hasNewerFormat))) {
-    return "They have a newer format. Ask an administrator to upgrade the operator.";
+    return "The backups have a newer format. Ask an administrator to upgrade the operator.";
   }
   const [newest] = listed.flatMap((each) => each.newest ?? []).sort(newestFirst);
   if (newest === undefined) {
-    return "They cannot be read. Ask an administrator to check the class's ageIdentity and its condition BackupsReady.";
+    return "The backups cannot be read. Ask an administrator to check the class's ageIdentity and its condition BackupsReady.";
   }
   const { database, heirTags } = newest;
   const className = quote(database.tags[TAG.className] ?? "");

@@ -6,8 +6,7 @@
 import { TAG } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
 import { restoreCommand } from "../../api/restore_points.ts";
-import type { ExternalDatabase } from "../../api/schema.ts";
-import { skipCommand } from "../../api/skip_request.ts";
+import { SKIP_GUIDE, skipAdvice } from "../../api/skip_request.ts";
 import { type Database, serverOf } from "../../providers/provider.ts";
 import { quote, quoteAll } from "../../util/text.ts";
 import type { Context } from "../context.ts";
@@ -78,7 +77,7 @@ function blocked(ctx: Context, predecessor: Predecessor, obstacle: Obstacle): Co
 }
 
 function waitsFor(ctx: Context, predecessor: Predecessor, cause: string): ConditionValue {
-  return no("DatabaseExists", causeThen(cause, freshStartAdvice(ctx), purgeNotice(ctx, predecessor)));
+  return no("DatabaseExists", causeThen(cause, purgeNotice(ctx, predecessor), freshStartAdvice(ctx)));
 }
 
 /** Returns why the locked database that a resource records is not undeleted, as a clause for a message. */
@@ -101,18 +100,14 @@ function movedAway(ctx: Context, { className, recovery = {} }: Predecessor, old:
   const isListed = ctx.view.servers?.some(({ identity }) => identity === serverOf(to));
   const fix = isListed
     ? "That server no longer has it. Ask an administrator whether a backup of the server does."
-    : `Ask an administrator to list that server in the Secret of class ${quote(className)}.`;
-  const tenancy = otherTenant(ctx, old, recovery);
-  const canRestore = tenancy === undefined && old.transfers?.left !== undefined;
-  const restore = canRestore && restoreCommand(ctx.object, old.transfers.left);
+    : `Ask an administrator to add that server to class ${quote(className)}.`;
   return no(
     "DatabaseExists",
     [
       `The earlier resource's database has moved to the server ${address}, as ${quote(to)}.`,
       fix,
-      tenancy,
+      otherTenant(ctx, old, recovery),
       freshStartAdvice(ctx),
-      restore && `You can then get back the data from before the move with "${restore}".`,
     ].filter(Boolean).join(" "),
   );
 }
@@ -123,8 +118,8 @@ function secretInUse({ object }: Context, predecessor: Predecessor): ConditionVa
   return no(
     "SecretConflict",
     `Secret ${quote(sharedSecret(object, predecessor) ?? "")} belongs to resource ${earlierResource}. ` +
-      "Choose another name for this resource's Secret. If you are renaming that resource, set spec.providerId " +
-      `to ${earlierId} instead. Then set that resource's deletionPolicy to Retain, and delete it.`,
+      "Choose another name for this resource's Secret. If you are renaming that resource, follow " +
+      `docs/tasks/developer/gitops.md#rename-a-resource with the ID ${earlierId} instead.`,
   );
 }
 
@@ -140,7 +135,7 @@ function purgeNotice(ctx: Context, predecessor: Predecessor): string | undefined
     : "The purge waits for this resource.";
 }
 
-/** Returns a sentence with the command that skips all the earlier data that a new resource knows of. */
+/** Returns a sentence on how to skip all the earlier data that a new resource knows of. */
 export function freshStartAdvice(ctx: Context): string {
   const { object } = ctx;
   if (copyRequestOf(object) !== undefined) return `Otherwise, ${COPY_AGAIN}.`;
@@ -149,15 +144,9 @@ export function freshStartAdvice(ctx: Context): string {
     ...expectedPredecessors(situation),
     ...situation.lost.filter((each) => !isSkipped(each, situation)),
   ];
-  const command = skipCommand(object, earlier.map(({ id }) => id));
+  const skip = skipAdvice(earlier.map(({ id }) => id));
   const first = requestedId(object) === undefined ? "" : "remove spec.providerId and ";
-  return `For ${newDatabaseText(object)} instead, ${first}run "${command}".`;
-}
-
-/** Returns a sentence with the command that stops waiting for a server or bucket that cannot be read. */
-export function endWaitAdvice(object: ExternalDatabase): string {
-  const command = skipCommand(object, [object.metadata.uid]);
-  return `For ${newDatabaseText(object)} without waiting, run "${command}".`;
+  return `For ${newDatabaseText(object)} instead, ${first}${skip}.`;
 }
 
 const COPY_AGAIN = "delete this resource, and run kubectl edb copy for a copy of the current data";
@@ -197,7 +186,9 @@ export function otherTenant(
   return local && released
     ? `${subject} is from an earlier namespace with this name. If it is yours, ask an administrator to set recovery.namespaceMatch to Name ${where}`
     : `${subject} belongs to ${local ? "an earlier namespace in " : ""}cluster ${quote(cluster)}. ` +
-      `Only if that is gone for good, ask an administrator to add this ID to recovery.previousClusters ${where}`;
+      `Only if that ${
+        local ? "namespace" : "cluster"
+      } is gone for good, ask an administrator to add the cluster's ID to recovery.previousClusters ${where}`;
 }
 
 /** Returns the text of the Warning about a predecessor that the resource has skipped. */
@@ -214,7 +205,7 @@ export function skippedNotice(ctx: Context, predecessor: Predecessor): string {
     `Skipped database ${quote(id)} of the earlier resource ${resourceOf(predecessor)}.`,
     purge,
     database && otherTenant(ctx, database, recovery),
-    "To get its data back instead of this resource's, delete this resource and apply the earlier manifest with that ID as spec.providerId.",
+    `If you still need its data, see ${SKIP_GUIDE}.`,
   ].filter(Boolean).join(" ");
 }
 

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { END_WAIT_ADVICE } from "../../api/skip_request.ts";
 import { NO_CREDENTIALS } from "../../providers/provider.ts";
 import { sentence, truncateText } from "../../util/text.ts";
 import type { Reason } from "../vocabulary.ts";
@@ -43,4 +44,11 @@ export function providerError(failure: ProviderFailure, effect?: string, otherwi
   const advice = ACCOUNT_ADVICE[readFailureReason(failure)];
   const message = causeThen(normalize(failure.message), effect, advice);
   return { ...unknown(readFailureReason(failure, otherwise), message), fromProvider: true };
+}
+
+/** Returns the {@linkcode providerError} of a new resource whose earlier data could be behind the failure. */
+export function earlierDataUnknown(failure: ProviderFailure, effect: string): ConditionValue {
+  const advice = ACCOUNT_ADVICE[readFailureReason(failure)];
+  const message = causeThen(normalize(failure.message), effect, advice, END_WAIT_ADVICE);
+  return { ...providerError(failure), message };
 }

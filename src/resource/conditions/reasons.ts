@@ -198,7 +198,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Creates nothing, so that the application does not start on an empty database. It never starts a recovery by itself.",
     user:
-      "If the server is lost, run the restore command in the message, or ask an administrator to run `kubectl edb recover CLASS`. If it still exists, ask an administrator to list it again. To start a new resource with an empty database instead, run the `kubectl annotate` command in the message.",
+      'If the server still exists, ask an administrator to add it to the class again. If it is lost, run the restore command in the message, or ask an administrator to run `kubectl edb recover CLASS`. To start a new resource with an empty database instead, follow the message\'s link to "Skipping data".',
   },
   CopyFailed: {
     actionBy: "user",
@@ -317,7 +317,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Creates nothing, so that the application does not start on an empty database. A locked database is not purged meanwhile.",
     user:
-      "Follow the message. If the namespace or cluster was re-created, ask an administrator to set the class's `spec.recovery`. If several databases match, or you renamed the resource, select the database with `spec.providerId`. To do without the earlier data, run the `kubectl annotate` command in the message.",
+      "Follow the message. If the namespace or cluster was re-created, ask an administrator to set the class's `spec.recovery`. If several databases match, or you renamed the resource, select the database with `spec.providerId`. To do without the earlier data, follow the message's link to \"Skipping data\".",
   },
   ImportIncomplete: {
     actionBy: "user",

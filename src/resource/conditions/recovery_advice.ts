@@ -39,7 +39,7 @@ const FLAWS: Readonly<Record<Flaw, string>> = {
   unreadable: "cannot be read. Ask an administrator to check the class's ageIdentity.",
   newerFormat: "has a newer format. Ask an administrator to upgrade the operator.",
   otherTenant: "belongs to another tenant. Ask an administrator who has used the database since.",
-  trialFailed: `did not load in its trial. ${UNLOADABLE_ADVICE}`,
+  trialFailed: `did not load in its trial restore. ${UNLOADABLE_ADVICE}`,
   needsAdministrator: `has objects that only an administrator can create. ${UNLOADABLE_ADVICE}`,
   recreated: "is from after someone dropped the database and created it again.",
   emptied: "is empty, but an older one has data.",
@@ -55,10 +55,25 @@ const REFUSED_AS_LATEST: readonly Flaw[] = ["future", "unreadable", "newerFormat
 /** What a resource says until the operator has listed the bucket. */
 export const READING_BACKUPS = "The operator is reading its backups.";
 
-/** Returns the command that recovers the newest data, or why there is none. */
-export function recoveryAdvice(ctx: Context): string {
+/** A server that the class lacks may still run, and then has newer data than any backup. */
+export const ADD_SERVER_FIRST =
+  "If the database's server still exists, ask an administrator to add it to the class.";
+
+const OTHER_CLUSTER_GUIDE = "docs/reference/backups.md#if-another-cluster-may-have-newer-data";
+
+/** It gives no command, because listing a live cluster in `previousClusters` does harm. */
+const ASK_ABOUT_CLUSTER =
+  "Ask an administrator whether that cluster is lost, is in use or was only a test. " +
+  `Each case is in ${OTHER_CLUSTER_GUIDE}.`;
+
+/** Returns the command that recovers the newest data, or why there is none. `firstStep` can make a recovery needless. */
+export function recoveryAdvice(ctx: Context, firstStep?: string): string {
+  if (openTransfer(ctx.object)?.kind === "Recovery") return "A recovery is under way.";
+  return [firstStep, newestDataAdvice(ctx)].filter(Boolean).join(" ");
+}
+
+function newestDataAdvice(ctx: Context): string {
   const { object } = ctx;
-  if (openTransfer(object)?.kind === "Recovery") return "A recovery is under way.";
   const newest = newestData(ctx);
   if (newest?.outcome !== "chosen") return whyNoRecoveryPoint(ctx, newest) ?? READING_BACKUPS;
   const { point } = newest;
@@ -139,36 +154,28 @@ export function whyNoRecoveryPoint(ctx: Context, newest: NewestData | undefined)
       return undefined;
     case "unknown":
       return "The backups cannot be listed, so the newest data is unknown. " +
-        `Ask an administrator to check the class's spec.backups and its conditions. ${listAdvice(object)}`;
+        "Ask an administrator to check the class's spec.backups and its conditions.";
     case "none":
       return `The resource has no backup that it may use. ${listAdvice(object)}`;
     case "flawed":
       return flawAdvice(object, newest);
     case "takenOver":
       return "Another cluster has taken this database over, " +
-        `and has its newest data: ${withTimes(newest.by)}. ` +
-        `Recover it there. ${listingAdvice(ctx)} ` +
-        `Only after a rehearsal, name an older point. ${listAdvice(object)}`;
+        `and has its newest data: ${withTimes(newest.by)}. ${ASK_ABOUT_CLUSTER}`;
     case "forked":
       return [
-        "Its history has forked. Choose the end that the applications last used.",
+        "The database's history has forked into versions with different data. Restore the one that the applications last used.",
         ...newest.ends.map((end) => endAdvice(object, end)),
       ].join(" ");
     case "blocked": {
       const problem = whyNoRecoveryPoint(ctx, newest.otherwise);
-      const flags = [...new Set(newest.doubts.map(({ cluster }) => `--ignore-cluster=${cluster}`))].join(" ");
-      const way = awaitsRecovery(ctx)
-        ? `add ${flags} to kubectl edb recover.`
-        : `name an older point. ${listAdvice(object)}`;
-      const rest = problem === undefined
-        ? `Only if nobody needs what is there, as after a rehearsal, ${way}`
-        : `Otherwise: ${problem}`;
-      return `${doubtAdvice(ctx, newest.doubts)} ${rest}`;
+      const advice = doubtAdvice(newest.doubts);
+      return problem === undefined ? advice : `${advice} Also: ${problem}`;
     }
   }
 }
 
-function doubtAdvice(ctx: Context, doubts: readonly Doubt[]): string {
+function doubtAdvice(doubts: readonly Doubt[]): string {
   const named = (reason: Doubt["reason"]) =>
     doubts.filter((each) => each.reason === reason).map(({ cluster }) => quote(cluster)).join(", ");
   const [unlistable, noFolder] = [named("unlistable"), named("noFolder")];
@@ -177,22 +184,15 @@ function doubtAdvice(ctx: Context, doubts: readonly Doubt[]): string {
     unlistable && `A folder in the bucket cannot be read, and may have newer data: ${unlistable}.`,
     noFolder &&
     `A previous cluster has no backups in the bucket, and may have newer ones elsewhere: ${noFolder}.`,
-    (unlistable || noFolder) && "Ask an administrator to check the class's spec.backups and its conditions.",
-    used &&
-    `Another cluster has backed up, purged or skipped this database, and may have newer data: ${used}. ` +
-      `${listingAdvice(ctx)} ` +
-      "If the database has migrated there, or has just come from there, recover it there.",
+    used && `Another cluster has used this database, and may have newer data: ${used}.`,
+    used
+      ? ASK_ABOUT_CLUSTER
+      : `Ask an administrator to check the class's spec.backups, as described in ${OTHER_CLUSTER_GUIDE}.`,
   ].filter(Boolean).join(" ");
 }
 
 function withTimes(clusters: readonly Pick<Evidence, "cluster" | "time">[]): string {
   return clusters.map(({ cluster, time }) => `${quote(cluster)} (${rfc3339(time)})`).join(", ");
-}
-
-/** It gives no command, because listing a live cluster does harm. */
-function listingAdvice({ view }: Context): string {
-  return "If that cluster is lost, an administrator must add its ID to " +
-    `recovery.previousClusters in class ${quote(view.class.name)}.`;
 }
 
 function endAdvice(object: ExternalDatabase, end: Point): string {

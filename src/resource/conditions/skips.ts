@@ -5,7 +5,7 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import { restoreCommand } from "../../api/restore_points.ts";
-import { skipCommand, unskipCommand } from "../../api/skip_request.ts";
+import { skipAdvice, unskipCommand } from "../../api/skip_request.ts";
 import { isLeftBehind } from "../../providers/provider.ts";
 import { quote, quoteAll } from "../../util/text.ts";
 import type { Context } from "../context.ts";
@@ -18,7 +18,7 @@ import { lateLostDatabases, latePredecessors } from "../queries/skips.ts";
 import { type ConditionValue, no, storedCondition } from "./condition.ts";
 import { backupObstacle, otherClusters } from "./loss.ts";
 import { causeThen } from "./provider_failure.ts";
-import { READING_BACKUPS, whyNoRecoveryPoint } from "./recovery_advice.ts";
+import { ADD_SERVER_FIRST, READING_BACKUPS, whyNoRecoveryPoint } from "./recovery_advice.ts";
 
 /**
  * Returns a `Synced` condition if earlier data was found after the resource got a new database, or if the
@@ -34,10 +34,10 @@ function predecessorFound(ctx: Context): ConditionValue | undefined {
   const old = late.map(({ database }) => database!).find(isLeftBehind);
   const cause = old === undefined
     ? `class ${quote(late[0]!.className)} has an earlier one: ${quoteAll(late.map(({ id }) => id))}. ` +
-      "It is not purged meanwhile. To get it back, delete this resource and apply it with that spec.providerId."
+      "Both are kept until you choose. To switch back, save any new data, and then re-create this resource with that spec.providerId."
     : `an earlier one has moved to the server ${old.transfers?.move?.address}. ` +
-      "To get that back, ask an administrator to list that server in the class.";
-  return undecided(ctx, `This resource got a new database, but ${cause}`, late);
+      "To get that back, ask an administrator to add that server to the class.";
+  return undecided(`This resource got a new database, but ${cause}`, late);
 }
 
 function backupsFound(ctx: Context): ConditionValue | undefined {
@@ -49,10 +49,11 @@ function backupsFound(ctx: Context): ConditionValue | undefined {
     return stored?.reason === "DatabaseExists" ? stored : undefined;
   }
   if (late.length === 0) return undefined;
-  const cause = "Another database with this namespace and name has backups, but is on no listed server.";
+  const cause =
+    "Another database with this namespace and name has backups, but is on none of the class's servers.";
   const advice = lostBackupAdvice(ctx, late) ?? backupObstacle(ctx, late);
   const sentences = [cause, forkWarning(ctx, late), advice, otherClusters(late)];
-  return undecided(ctx, sentences.filter(Boolean).join(" "), late);
+  return undecided(sentences.filter(Boolean).join(" "), late);
 }
 
 /** A database that is older than the other's backups did not start empty in its place, so it may have the newer rows. */
@@ -60,7 +61,7 @@ function forkWarning(ctx: Context, late: readonly LostDatabase[]): string | unde
   const database = presentDatabase(ctx);
   const series = late.flatMap((lost) => lost.series);
   if (database === undefined || series.some((each) => predates(each, database))) return undefined;
-  return "Both existed at the same time, so the history has forked. " +
+  return "The history has forked: both databases existed at the same time. " +
     "Restore only if the applications last used the other one.";
 }
 
@@ -74,12 +75,13 @@ function lostBackupAdvice(ctx: Context, late: readonly LostDatabase[]): string |
   const { point } = newest;
   const caveat = point.empty ? " That backup is empty, and so are the others." : "";
   const command = restoreCommand(object, point);
-  return `To replace this resource's data with that of ${point.dataTime}, run "${command}".${caveat}`;
+  return `${ADD_SERVER_FIRST} ` +
+    `To replace this resource's data with the backup of ${point.dataTime}, run "${command}".${caveat}`;
 }
 
-function undecided({ object }: Context, cause: string, earlier: readonly Skippable[]): ConditionValue {
-  const command = skipCommand(object, earlier.map(({ id }) => id));
-  return no("DatabaseExists", causeThen(cause, `To keep the current data instead, run "${command}".`));
+function undecided(cause: string, earlier: readonly Skippable[]): ConditionValue {
+  const skip = skipAdvice(earlier.map(({ id }) => id));
+  return no("DatabaseExists", causeThen(cause, `To keep the current data instead, ${skip}.`));
 }
 
 function skipsOwnDatabase(ctx: Context): ConditionValue | undefined {

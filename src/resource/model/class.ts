@@ -125,17 +125,19 @@ export function forbiddenDeletion(object: ExternalDatabase, adopting = false): s
   const { metadata, status } = object;
   if (isTerminating(object) && status?.internal?.repointingTo && !deletionPolicies.includes("Retain")) {
     return "The resource was switching to another database, so both would be retained. " +
-      `Ask an administrator to allow deletion policy Retain in class ${quote(name)}.`;
+      `Ask an administrator to add Retain to spec.allowed.deletionPolicies in class ${quote(name)}.`;
   }
   const keeps = isObserveOnly(object) || metadata.annotations?.[ANNOTATION.abandon] === metadata.uid;
   if (keeps && ownsNothing(object) && !adopting) return undefined;
   const policy = keeps ? "Retain" : requestedDeletion(object);
   if (policy === undefined || deletionPolicies.includes(policy)) return undefined;
   const fix = keeps
-    ? `Remove the ${ANNOTATION.abandon} annotation and spec.managementPolicy`
-    : "Change spec.deletionPolicy";
+    ? `remove the ${ANNOTATION.abandon} annotation and spec.managementPolicy`
+    : "change spec.deletionPolicy";
   return `Class ${quote(name)} does not allow deletion policy ${quote(String(policy))}. It allows ` +
-    `${only(deletionPolicies)}. ${fix}.`;
+    `${
+      only(deletionPolicies)
+    }. Ask an administrator to change spec.allowed.deletionPolicies in the class, or ${fix}.`;
 }
 
 function ownsNothing(object: ExternalDatabase): boolean {
@@ -149,7 +151,9 @@ function requestedDeletion(object: ExternalDatabase): ExternalDatabase["spec"]["
   return specOf(object).deletionPolicy ?? (isAdopted(object) ? "Retain" : undefined);
 }
 
-const LIMIT_ADVICE = "Edit the spec, or ask an administrator to change the class.";
+function limitAdvice(field: keyof ClassBounds): string {
+  return `Edit the spec, or ask an administrator to change spec.allowed.${field} in the class.`;
+}
 
 /** Returns why the class forbids the resource's spec, if it does. */
 export function notAllowed(
@@ -167,7 +171,9 @@ export function notAllowed(
   for (const check of [checkExtensions, checkParameters, checkRelease, checkSize, checkSwitch]) {
     const excess = check(classed, allowed ?? {});
     if (excess !== undefined) {
-      return `${excess.request}, but class ${quote(name)} allows ${excess.limit}. ${LIMIT_ADVICE}`;
+      return `${excess.request}, but class ${quote(name)} allows ${excess.limit}. ${
+        limitAdvice(excess.field)
+      }`;
     }
   }
   return forbiddenDeletion(classed);
@@ -175,6 +181,7 @@ export function notAllowed(
 
 /** What a spec asks for beyond a limit of its class, as parts of a sentence. */
 interface Excess {
+  readonly field: keyof ClassBounds;
   readonly request: string;
   readonly limit: string;
 }
@@ -183,7 +190,7 @@ interface Excess {
 function checkExtensions(object: ExternalDatabase, { extensions }: ClassBounds): Excess | undefined {
   const extension = specOf(object).extensions?.find((each) => !extensions?.includes(each));
   if (extension === undefined) return undefined;
-  return { request: `spec.extensions has ${quote(extension)}`, limit: only(extensions) };
+  return { field: "extensions", request: `spec.extensions has ${quote(extension)}`, limit: only(extensions) };
 }
 
 function checkParameters(object: ExternalDatabase, { parameters = [] }: ClassBounds): Excess | undefined {
@@ -194,19 +201,23 @@ function checkParameters(object: ExternalDatabase, { parameters = [] }: ClassBou
   const [key, value] = override;
   const values = parameters.find(({ name }) => name === key)?.values;
   if (values) {
-    return { request: `spec.parameters[${quote(key)}] is ${quote(String(value))}`, limit: only(values) };
+    return {
+      field: "parameters",
+      request: `spec.parameters[${quote(key)}] is ${quote(String(value))}`,
+      limit: only(values),
+    };
   }
-  const limit = `${only(parameters.map(({ name }) => name))} (allowed.parameters)`;
-  return { request: `spec.parameters has ${quote(key)}`, limit };
+  const limit = only(parameters.map(({ name }) => name));
+  return { field: "parameters", request: `spec.parameters has ${quote(key)}`, limit };
 }
 
 function checkRelease(object: ExternalDatabase, { engines, versions }: ClassBounds): Excess | undefined {
   const { engine = "", version = "" } = specOf(object);
   if (engines?.some((each) => isSameEngine(each, engine)) === false) {
-    return { request: `spec.engine is ${quote(engine)}`, limit: only(engines) };
+    return { field: "engines", request: `spec.engine is ${quote(engine)}`, limit: only(engines) };
   }
   if (versions?.some((each) => hasVersionPrefix(version, each)) === false) {
-    return { request: `spec.version is ${quote(version)}`, limit: only(versions) };
+    return { field: "versions", request: `spec.version is ${quote(version)}`, limit: only(versions) };
   }
   return undefined;
 }
@@ -216,7 +227,9 @@ function checkSize(object: ExternalDatabase, allowed: ClassBounds): Excess | und
   const { sizeGb = 0 } = specOf(object);
   const { min = 1, max = Infinity } = allowed.sizeGb;
   const limit = max === Infinity ? `at least ${min}` : `${min} to ${max}`;
-  return sizeGb < min || sizeGb > max ? { request: `spec.sizeGb is ${sizeGb}`, limit } : undefined;
+  return sizeGb < min || sizeGb > max
+    ? { field: "sizeGb", request: `spec.sizeGb is ${sizeGb}`, limit }
+    : undefined;
 }
 
 function checkSwitch(object: ExternalDatabase, { deletionPolicies }: ClassBounds): Excess | undefined {
@@ -224,6 +237,7 @@ function checkSwitch(object: ExternalDatabase, { deletionPolicies }: ClassBounds
   const isRepointing = repointTarget(object) !== undefined && !object.status?.internal?.observeOnly;
   if (!isRepointing) return undefined;
   return {
+    field: "deletionPolicies",
     request: "Switching to spec.providerId would retain the current database",
     limit: `only deletion policy ${deletionPolicies.join(" or ")}`,
   };
@@ -241,14 +255,18 @@ function only(values: readonly string[] = []): string {
 export function adjustedDuration(object: ExternalDatabase): string | undefined {
   const { rotation, recoveryWindow } = specOf(object);
   const className = quote(object.class?.name ?? "");
-  const adjusted = (field: string, wanted: string | undefined, applied: string | undefined, limit: string) =>
-    wanted === undefined || wanted === applied
-      ? undefined
-      : `spec.${field} is ${wanted}, but class ${className} allows ${limit}, and ${applied} applies. ${LIMIT_ADVICE}`;
+  const adjusted = ({ field, request, limit }: Excess, applied: string | undefined) =>
+    `${request}, but class ${className} allows ${limit}, and ${applied} applies. ${limitAdvice(field)}`;
   const interval = rotationIntervalOf(object);
+  if (rotation?.interval !== undefined && rotation.interval !== interval) {
+    const request = `spec.rotation.interval is ${rotation.interval}`;
+    return adjusted({ field: "minRotationInterval", request, limit: `at least ${interval}` }, interval);
+  }
+  const applied = recoveryWindowOf(object);
+  if (recoveryWindow === undefined || recoveryWindow === applied) return undefined;
   const { min, max } = allowedWindows(object);
-  return adjusted("rotation.interval", rotation?.interval, interval, `at least ${interval}`) ??
-    adjusted("recoveryWindow", recoveryWindow, recoveryWindowOf(object), `${min} to ${max}`);
+  const request = `spec.recoveryWindow is ${recoveryWindow}`;
+  return adjusted({ field: "recoveryWindow", request, limit: `${min} to ${max}` }, applied);
 }
 
 /** Matches whole version components: the prefix 16 matches 16 and 16.2, but not 160. */

@@ -5,11 +5,12 @@
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
+import { NEW_IDENTITY_ADVICE } from "../../api/server_list.ts";
 import { type CreateRequest, serverOf } from "../../providers/provider.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import { type ConditionValue, no, normalize, unknown } from "../conditions/condition.ts";
 import { ACCOUNT_ADVICE, causeThen, readFailureReason } from "../conditions/provider_failure.ts";
-import { recoveryAdvice } from "../conditions/recovery_advice.ts";
+import { ADD_SERVER_FIRST, recoveryAdvice } from "../conditions/recovery_advice.ts";
 import type { Context } from "../context.ts";
 import { isTerminating } from "../model/resource.ts";
 import { isObserveOnly, observedId } from "../model/spec.ts";
@@ -65,21 +66,17 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   return reason === "ProviderUnavailable" ? no(reason, message) : unknown(reason, message);
 }
 
-/**
- * Returns the message of a resource whose server is gone. If another server now responds at its address,
- * the message refers to the class's Ready condition, which explains what to do if the data was migrated.
- */
+/** Returns the message of a resource whose server is gone. Only a person can tell whether its data is gone too. */
 function lostWithServer(ctx: Context, { problem, closed }: Pick<ServerView, "problem" | "closed">): string {
   const { endpoint, providerId = "" } = ctx.object.status ?? {};
-  const advice = recoveryAdvice(ctx);
   if (closed !== undefined) {
-    const otherwise =
-      "If the data was carried over to the new server, ask an administrator to follow the class's Ready condition instead.";
-    return causeThen(`The server at ${endpoint} was replaced`, advice, otherwise);
+    const cause = `The server at ${endpoint} is not the one that held this database`;
+    return causeThen(cause, recoveryAdvice(ctx, `${NEW_IDENTITY_ADVICE}.`));
   }
-  if (problem !== undefined) return causeThen(normalize(problem.message), advice);
-  const otherwise = "If the server still exists, an administrator must add it instead.";
-  return causeThen(absenceOf(serverOf(providerId), endpoint), advice, otherwise);
+  const cause = problem === undefined
+    ? absenceOf(serverOf(providerId), endpoint)
+    : normalize(problem.message);
+  return causeThen(cause, recoveryAdvice(ctx, ADD_SERVER_FIRST));
 }
 
 function absenceOf(identity: string, endpoint: string | undefined): string {

@@ -11,8 +11,8 @@ import type { TransferKind } from "../../api/transfer.ts";
 import { ProviderError } from "../../providers/provider.ts";
 import { quote, sentence } from "../../util/text.ts";
 import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
-import { databaseExists, endWaitAdvice } from "../conditions/predecessors.ts";
-import { providerError } from "../conditions/provider_failure.ts";
+import { databaseExists } from "../conditions/predecessors.ts";
+import { earlierDataUnknown, providerError } from "../conditions/provider_failure.ts";
 import type { Context } from "../context.ts";
 import { expectedPredecessors, mustAwait } from "../model/choice.ts";
 import {
@@ -156,11 +156,9 @@ function impossibleCreate(ctx: Context): ConditionValue | undefined {
 }
 
 /** Returns the condition of a resource that cannot tell yet whether it has a predecessor. */
-export function awaitingList({ object, view: { listError } }: Context): ConditionValue {
+export function awaitingList({ view: { listError } }: Context): ConditionValue {
   const message = "Waiting for each class to list its databases, to check whether this one already exists.";
-  return listError
-    ? providerError(listError, `${message} ${endWaitAdvice(object)}`)
-    : transient(unknown("Pending", message));
+  return listError ? earlierDataUnknown(listError, message) : transient(unknown("Pending", message));
 }
 
 function unsupportedSpec(ctx: Context): ConditionValue | undefined {

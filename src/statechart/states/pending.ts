@@ -10,8 +10,8 @@ import { NOW } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import { quote } from "../../util/text.ts";
 import { type ConditionValue, no, unknown } from "../../resource/conditions/condition.ts";
-import { copyGone, databaseExists, endWaitAdvice } from "../../resource/conditions/predecessors.ts";
-import { providerError } from "../../resource/conditions/provider_failure.ts";
+import { copyGone, databaseExists } from "../../resource/conditions/predecessors.ts";
+import { earlierDataUnknown, providerError } from "../../resource/conditions/provider_failure.ts";
 import { failureCondition } from "../../resource/conditions/failure.ts";
 import { readiness } from "../../resource/conditions/readiness.ts";
 import type { Context } from "../../resource/context.ts";
@@ -258,9 +258,8 @@ function blockingServer(ctx: Context): ConditionValue | undefined {
     problem && databases === undefined && !spare
   );
   if (unread === undefined || choiceOf(ctx)?.outcome !== "awaitDatabases") return undefined;
-  const advice = endWaitAdvice(ctx.object);
-  return providerError(
+  return earlierDataUnknown(
     { message: unread.problem!.message },
-    `Server ${unread.address} may hold the database of an earlier resource with this name. ${advice}`,
+    `The resource waits, because server ${unread.address} may hold an earlier database with its name.`,
   );
 }

@@ -75,9 +75,10 @@ Deno.test("the guides to backups work", async (t) => {
     (await bucket.list()).filter((key) => key.includes(`/default/${name}/`));
   const manifestOf = async (name: string) =>
     (await keysOf(name)).find((key) => key.endsWith("/manifest.age"))!;
-  const removalAdvice = async () => {
+  const unclaimedFolder = async () => {
     const { status }: ExternalDatabaseClass = JSON.parse(await ns.kubectl("get edbclass postgres -o json"));
-    return status?.conditions?.find(({ type }) => type === "BackupsReady")?.message.match(/"(aws .*)"/)?.[1];
+    const message = status?.conditions?.find(({ type }) => type === "BackupsReady")?.message;
+    return message?.match(/The backups in ([^\s,]+).*#unclaimed-backups/)?.[1];
   };
 
   const secret = { namespace: ns.name, name: "postgres-servers" };
@@ -147,10 +148,13 @@ Deno.test("the guides to backups work", async (t) => {
     await ns.delete("spare");
     await ns.gone("spare");
     await sql(server, `DROP DATABASE ${database} WITH (FORCE)`);
-    await until("the advice", async () => await removalAdvice() !== undefined);
+    await until("the advice", async () => await unclaimedFolder() !== undefined);
     assert((await keysOf("spare")).length > 0);
-    await reader.run((await removalAdvice())!);
+    await reader.run(await blockWith("docs/reference/backups.md", "aws s3 rm"), {
+      BACKUPS: await ns.kubectl("get edbclass postgres -o jsonpath={.spec.backups.url}"),
+      FOLDER: (await unclaimedFolder())!,
+    });
     assertEquals(await keysOf("spare"), []);
-    await until("the advice ends", async () => await removalAdvice() === undefined);
+    await until("the advice ends", async () => await unclaimedFolder() === undefined);
   });
 });

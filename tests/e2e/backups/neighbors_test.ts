@@ -8,7 +8,7 @@ import {
   assertRejects,
 } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
-import { codeBlocks, readSection } from "../../docs/support.ts";
+import { blockWith, codeBlocks, readSection } from "../../docs/support.ts";
 import { LONG } from "../../support/long.ts";
 import { isSleeping } from "../move/rig.ts";
 import { leftovers, OPERATOR, sql } from "../postgres/support.ts";
@@ -113,11 +113,16 @@ auth_type = scram-sha-256\nauth_user = pooler\nauth_query = SELECT * FROM pooler
       for (const text of [message, await refusal(RESTORE)]) {
         assertMatch(
           text,
-          /view public\.lag.*pg_dumpall.*pg_upgrade/s,
+          /view public\.lag.*postgres\.md#templates/s,
         );
       }
       await sql(server, message.match(/DROP .*?;/g)!.join(""), { database: template });
-      await sql(server, /ALTER DATABASE .*?;/.exec(message)![0]);
+      const reference = "docs/reference/postgres.md";
+      assertMatch(
+        await readSection(reference, "Parameters"),
+        /ALLOW_CONNECTIONS false.*pg_dumpall.*pg_upgrade/s,
+      );
+      await sql(server, await blockWith(reference, "ALLOW_CONNECTIONS false"));
       await failOver();
       await restore();
       await reinstall((await ns.get("db"))!.status!.transferHistory![0]!.notices![0]!);

@@ -2,6 +2,8 @@
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { FILES } from "../../../src/backups/layout.ts";
+import { shellEnv } from "../../docs/run.ts";
+import { blockWith } from "../../docs/support.ts";
 import { sql } from "../postgres/support.ts";
 import { INSTALLATIONS } from "../support/local_jobs.ts";
 import { fixIn } from "../support/managed.ts";
@@ -20,11 +22,15 @@ Deno.test("backups of real databases", async (t) => {
   const backedUp = async (expected: string) =>
     messageOf(await ns.reaches("db", "BackedUp", expected), "BackedUp");
   const follow = async (message: string) => {
-    const [, creation] = /: (CREATE DATABASE .*? FROM PUBLIC);/.exec(message) ?? [];
-    const [, template, also] = /in (\w+) on each server(?:, and in (\w+))?/.exec(message)!;
+    const creation = await blockWith(/docs\/\S+\.md/.exec(message)![0], "CREATE DATABASE");
+    const template = /CREATE DATABASE (\w+)/.exec(creation)![1];
+    const [, also] = /in database (\w+) on /.exec(message) ?? [];
     const install = fixIn(message).join("; ");
     for (const server of [rig.from, rig.to]) {
-      for (const statement of creation?.split("; ") ?? []) await sql(server, statement);
+      if (message.includes("first create one")) {
+        const env = { ...shellEnv(`${INSTALLATIONS}/18/bin`), ADMIN_URI: server.url };
+        await runOrThrow("sh", ["-c", creation], { env });
+      }
       await sql(server, install, { database: template });
     }
     if (also !== undefined) await sql(rig.from, install, { database: also });

@@ -55,6 +55,11 @@ Deno.test("hostile and untrusted extensions change nothing, even if the operator
     assertEquals([waiting.problem?.kind, waiting.configuration?.extensions], ["Blocked", []]);
     await provider.delete(waiting.id, CALL);
   }
+  const { message } = await failure(provider.update(made.id, { extensions: ["dblink"] }, CALL));
+  assertEquals(message.match(/CREATE \w+|#[\w-]+/g), [
+    "CREATE EXTENSION",
+    "#extensions-that-need-an-administrator",
+  ]);
   assertEquals(await sql(server, "SELECT extname FROM pg_extension", tenantOf(made)), [{
     extname: "plpgsql",
   }]);

@@ -16,7 +16,8 @@ import { waitFailed } from "../../support/conditions.ts";
 import { type Cut, FaultProxy } from "../../support/fault_proxy.ts";
 import { waitFor } from "../../support/provider_calls.ts";
 import { startOperator } from "../../support/operator_process.ts";
-import { annotateArguments } from "../../support/skips.ts";
+import { SKIP_GUIDE } from "../../../src/api/skip_request.ts";
+import { advisedSkip } from "../../support/skips.ts";
 import type { Child } from "../../unit/cli/support.ts";
 import { PROVIDERS } from "../../../src/providers/index.ts";
 
@@ -285,12 +286,17 @@ export class TestCluster {
     );
   }
 
-  /** Waits until a resource's `Synced` condition has a `kubectl annotate` command, and does what that does. */
+  /** Waits until a resource's `Synced` condition links to "Skipping data", and does what that section does. */
   async followSkipAdvice(name: string): Promise<void> {
-    const commandIn = (status?: Status) =>
-      annotateArguments(status?.conditions?.find(({ type }) => type === "Synced")?.message ?? "");
-    const status = await this.#until(name, "advice to skip", (resource) => !!commandIn(resource?.status));
-    const annotations = Object.fromEntries([commandIn(status)!.at(-1)!.split("=")]);
+    const messageIn = (status?: Status) =>
+      status?.conditions?.find(({ type }) => type === "Synced")?.message ?? "";
+    const status = await this.#until(
+      name,
+      "advice to skip",
+      (each) => messageIn(each?.status).includes(SKIP_GUIDE),
+    );
+    const object = await this.request<ExternalDatabase>("GET", `${RESOURCES}/${name}`);
+    const annotations = advisedSkip(object!, messageIn(status));
     await this.request("PATCH", `${RESOURCES}/${name}`, { metadata: { annotations } });
   }
 

@@ -329,11 +329,11 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     const before = await a.databases();
     await cluster.apply("new", spec);
     await cluster.restart();
-    for (const cure of [`identity=${identity}`, ANNOTATION.abandon]) {
+    const link = "database-servers.md#when-a-server-has-a-new-identity";
+    for (const cure of [`identity=${identity}`, link]) {
       await Promise.all([classIs("False", cure), notReady("new", cure)]);
     }
-    await notReady("on-a", "carried over");
-    await classIs("False", provider === "postgres" ? "kubectl edb recover" : "new resources");
+    await notReady("on-a", link);
     await cluster.until(
       "it has drifted",
       async () => (await cluster.get("on-a"))!.status!.state === "Drifted",

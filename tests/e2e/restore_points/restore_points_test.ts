@@ -331,10 +331,11 @@ async function replaceCluster(rig: Rig): Promise<void> {
   assertStringIncludes(await unreadyBecause(listed, "DatabaseExists"), `127.0.0.1:${rig.to.port}`);
 
   await rig.configure(undefined, spec, [rig.from]);
-  const waiting = await lost.ns.waitFor("db", (db) => messageOf(db, "Ready").includes("kubectl edb restore"));
+  await lost.ns.waitFor("db", (db) => /has moved(?!.*previousClusters)/.test(messageOf(db, "Ready")));
   await lost.ns.followSkipAdvice("db");
   await lost.ns.ready("db");
-  await follow(lost, messageOf(waiting, "Ready"));
+  const events = await lost.ns.events("db", "DatabaseSkipped");
+  await follow(lost, events.find(({ reason }) => reason === "DatabaseSkipped")!.message);
   await assertRestored(lost, rig.from);
 
   await rig.configure(undefined, spec);

@@ -1,14 +1,19 @@
 /** A client for one namespace of a real cluster. */
+import { dirname } from "node:path";
 import { assert } from "@std/assert";
 import { API_VERSION } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { SKIP_GUIDE } from "../../../src/api/skip_request.ts";
+import { shellEnv } from "../../docs/run.ts";
+import { blockWith } from "../../docs/support.ts";
 import { waitFailed } from "../../support/conditions.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
-import { annotateArguments } from "../../support/skips.ts";
+import { idsToSkip } from "../../support/skips.ts";
 import { type Manifest, succeeds } from "./helm.ts";
 import { freshNamespace, type Kube } from "./kube.ts";
 import { apply, conditionOf, manifest, messageOf, read } from "./operator.ts";
+import { runOrThrow } from "./process.ts";
 
 export const CLASSES = `/apis/${API_VERSION}/externaldatabaseclasses`;
 const FLEET_TIMEOUT_MS = LONG ? 300_000 : 120_000;
@@ -142,11 +147,15 @@ export class Namespace {
     return this.patch(name, { metadata: { annotations: { [key]: value } } });
   }
 
-  /** Waits until a resource's `Synced` condition has a `kubectl annotate` command, and runs it. */
+  /** Waits until a resource's `Synced` condition links to "Skipping data", and runs that section's command. */
   async followSkipAdvice(name: string): Promise<void> {
-    const commandOf = (object: ExternalDatabase) => annotateArguments(messageOf(object, "Synced"));
-    const waiting = await this.waitFor(name, (object) => commandOf(object) !== undefined, "advice to skip");
-    await succeeds(this.kube.kubectl(...commandOf(waiting)!));
+    const hasLink = (object: ExternalDatabase) => messageOf(object, "Synced").includes(SKIP_GUIDE);
+    const ids = idsToSkip(messageOf(await this.waitFor(name, hasLink, "advice to skip"), "Synced"));
+    const command = await blockWith(SKIP_GUIDE.split("#")[0]!, ids ? "${ID:?}" : "{.metadata.uid}");
+    const env = { ...shellEnv(dirname(this.kube.kubectlBin)), KUBECONFIG: this.kube.kubeconfig };
+    await runOrThrow("sh", ["-c", `NAME=${name} NAMESPACE=${this.name} ID=${ids ?? ""}; ${command}`], {
+      env,
+    });
   }
 
   /** Requests a deletion without waiting for finalizers. */

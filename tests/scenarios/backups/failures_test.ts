@@ -11,7 +11,7 @@ import { OWN_NAMESPACE } from "../../support/accounts.ts";
 import { assertQuiet, MINUTE } from "../../support/fleet.ts";
 import { backupsIn } from "../../support/points.ts";
 import { sample } from "../../support/sample.ts";
-import { followSkipAdvice } from "../../support/skips.ts";
+import { assertOffersNoSkipCommand, followSkipAdvice } from "../../support/skips.ts";
 import { restoreOf } from "../../support/transfers/requests.ts";
 import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
@@ -157,6 +157,7 @@ backupTest("a class without its bucket's Secret says so, and is not Ready", {}, 
   classes.deleteSecret(OWN_NAMESPACE, "bucket");
   rig.create();
   await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable");
+  assertOffersNoSkipCommand(world.message("orders"));
   await followSkipAdvice(world);
   await world.available("orders");
   await world.run(MINUTE);

@@ -346,7 +346,7 @@ pointsTest(
     await followSkipAdvice(world);
     await world.available("orders");
     await rig.expire();
-    await rig.follow(message);
+    await rig.follow(world.events.find(({ reason }) => reason === "DatabaseSkipped")!.note);
     assert(hasRow());
   },
 );

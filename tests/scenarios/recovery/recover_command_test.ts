@@ -7,7 +7,7 @@ import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { UNLOADABLE_ADVICE } from "../../../src/api/restore_points.ts";
 import type { Trial } from "../../../src/backups/manifest.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
-import { annotateArguments, skipping } from "../../support/skips.ts";
+import { idsToSkip, skipping } from "../../support/skips.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { exitsWith, follow, type LossRig, lossTest } from "./loss_rig.ts";
 
@@ -243,7 +243,7 @@ lossTest(
     rig.create("sales", { restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` } });
     await world.available("sales");
     assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }, "sales"), "Complete");
-    const [, id] = annotateArguments(await exitsWith(1, rig))!.at(-1)!.split("=");
+    const id = idsToSkip(await exitsWith(1, rig));
     rig.create();
     world.store.annotate(world.get("orders")!.metadata, skipping(id!).annotations);
     await world.available("orders");

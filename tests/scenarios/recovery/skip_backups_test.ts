@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { runPlugin } from "../../support/plugin.ts";
-import { annotateArguments, followSkipAdvice, removeSkip, skipping } from "../../support/skips.ts";
+import { followSkipAdvice, idsToSkip, removeSkip, skipping } from "../../support/skips.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { exitsWith, follow, type LossRig, lossTest } from "./loss_rig.ts";
 
@@ -110,7 +110,7 @@ lossTest(
     classes.apply("silver", spec);
     world.store.annotate(
       world.get("orders")!.metadata,
-      skipping(annotateArguments(output)!.at(-1)!.split("=")[1]!).annotations,
+      skipping(idsToSkip(output)!).annotations,
     );
     await world.run(SWEEP);
     await exitsWith(0, rig);

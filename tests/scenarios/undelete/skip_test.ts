@@ -7,7 +7,13 @@ import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { followSkipAdvice, provisionSkipping, removeSkip, skipping } from "../../support/skips.ts";
+import {
+  assertOffersNoSkipCommand,
+  followSkipAdvice,
+  provisionSkipping,
+  removeSkip,
+  skipping,
+} from "../../support/skips.ts";
 import { DEPARTURES, ONE_HOUR, restart, type Spec, type UndeleteRig, undeleteTest } from "./undelete_rig.ts";
 
 const RETAIN = { deletionPolicy: "Retain" } as const;
@@ -181,6 +187,8 @@ for (const wanted of ["earlier", "new"]) {
       world.cluster.create("default", "orders", {}, skipping(uid));
       await world.run(2_000);
       assertEquals(s.cloud.databases().length, 1);
+      await world.reaches("orders", "Synced", "Unknown/ProviderUnavailable");
+      assertOffersNoSkipCommand(world.message("orders"));
       await followSkipAdvice(world);
       await world.reaches("orders", "Ready", "True/Available");
       s.cloud.faults.clear();

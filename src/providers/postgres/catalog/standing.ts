@@ -82,8 +82,8 @@ export function conflictOf(standing: Standing, row: CatalogRow): string | undefi
     case "otherOwner":
       return otherOwner(row, expectedOwner(row));
     case "recordOutdated":
-      return `The operator's record of database ${database} is older than the database, which has since been ` +
-        `filled or has changed hands. Ask an administrator to restore a later backup of ${row.store}, or to set ` +
+      return `The operator's record of database ${database} is older than the database's data or its owner. ` +
+        `Ask an administrator to restore a later backup of the database ${row.store}. If there is none, set ` +
         `the class parameter rebuildRecords and run there: ${deleteRecord(row.key)};`;
     case "recordLost":
     case "recreated":

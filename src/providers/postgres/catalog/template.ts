@@ -10,8 +10,7 @@ import type { Clock } from "../../../util/clock.ts";
 import { printable } from "../../classify.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { Session } from "../session.ts";
-import { localeOf } from "../settings.ts";
-import { identifier, localeOptions } from "../statements.ts";
+import { identifier } from "../statements.ts";
 
 const TRIGGERS = `SELECT quote_ident(evtname) AS name FROM pg_event_trigger t WHERE NOT EXISTS
   (SELECT FROM pg_depend WHERE classid = 'pg_event_trigger'::regclass AND objid = t.oid AND deptype = 'e') LIMIT 3`;
@@ -78,34 +77,6 @@ export function closeTemplate(name: string): string {
   return `GRANT CONNECT ON DATABASE ${name} TO pg_read_all_data; REVOKE CONNECT ON DATABASE ${name} FROM PUBLIC`;
 }
 
-/** The name that messages give a new template. It is a system name, so no tenant can have a database there first. */
-const NEW_TEMPLATE = "template_edb";
-
-/** The parameters of a class that concern its template. */
-export type TemplateParameters = Parameters<typeof localeOf>[0];
-
-/**
- * Returns the advice to run `statements` in the class's template, and to create that first if there is none.
- *
- * @param database Another database that needs the statements.
- */
-export function askForTemplate(
-  parameters: TemplateParameters,
-  major: number,
-  statements: readonly string[],
-  database?: string,
-): string {
-  const { template = "template0" } = parameters;
-  const also = database === undefined ? "" : `, and in ${printable(database)}`;
-  const install = (name: string) =>
-    askToRun(statements.join("; "), `as a superuser, in ${printable(name)} on each server${also}`);
-  if (template !== "template0") {
-    return `The template must hold nothing but extensions, and allow connections for this step. ${
-      install(template)
-    }`;
-  }
-  const options = localeOptions(major, localeOf(parameters)).join(" ");
-  const create = `CREATE DATABASE ${NEW_TEMPLATE} TEMPLATE template0 ${options} IS_TEMPLATE true`;
-  return `First create one on each server: ${create}; ${closeTemplate(NEW_TEMPLATE)}; ` +
-    `${install(NEW_TEMPLATE)} Then set the class parameter template to ${NEW_TEMPLATE}.`;
-}
+/** Says how to create a template, and how to add an extension to it. */
+export const EXTENSIONS_GUIDE =
+  "docs/tasks/developer/use-extensions.md#extensions-that-need-an-administrator";

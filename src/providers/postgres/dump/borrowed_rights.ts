@@ -29,14 +29,16 @@ export async function borrowedRightsNotices(inner: Session): Promise<string[]> {
   const objects = await inner.query<{ name: string; isLookup: boolean }>(OBJECTS);
   if (objects.length === 0) return [];
   const names = listed(objects.map(({ name }) => name));
-  const warning = `Loading the data does not keep the administrator's rights of ${names}. ` +
-    "If a pooler looks up passwords that way, all logins through it then fail. Whatever needs those rights must be " +
-    "dropped, with any schema of its own, and installed again. Do not change its owner, because a tenant can alter it first.";
+  const warning =
+    `After the data is loaded, these objects no longer run with an administrator's rights: ${names}. ` +
+    "A pooler that looks up passwords with one of them then refuses all logins. " +
+    "Reinstall each object that needs those rights, as described in docs/reference/postgres.md#objects-of-an-administrator. " +
+    "Do not just change its owner, because a tenant can alter it first.";
   // Only a password lookup is sure to break. The others may be the application's, and work with the owner's rights.
   // A tenant can choose a schema's name, and a name that was cut or escaped is no longer safely quoted.
   const drops = objects.filter(({ name, isLookup }) => isLookup && printable(name, 200) === name)
     .map(({ name }) => `DROP ROUTINE IF EXISTS ${name}`);
   if (drops.length === 0) return [warning];
-  const when = "afterward, in that database, before installing it again";
+  const when = "afterward, in that database, before reinstalling";
   return [withWholeStatements(drops, (some) => `${warning} ${askToRun(some.join("; "), when)}`)];
 }

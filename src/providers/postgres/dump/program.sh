@@ -114,6 +114,8 @@ fi
 code=1
 if gave_way; then
   code=69 # EX_UNAVAILABLE
+elif login_refused; then
+  cause="$LOGIN_NOT_ALLOWED $cause"
 elif lacks_compression; then
   cause="This pg_restore was built without the backup's compression. Ask an administrator for client programs with zstd"
   cause="$cause and gzip, such as those of the official image."

@@ -13,6 +13,7 @@ import type { ServerAddress } from "../../../api/server_list.ts";
 import { UNANALYZED, WAS_EMPTY } from "../../capabilities/transfers.ts";
 import type { LoginCredentials, TransferProgram } from "../../provider.ts";
 import { effectiveMode, isVerified } from "../../sql/tls.ts";
+import { LOGIN_NOT_ALLOWED } from "../errors.ts";
 import { identifier } from "../statements.ts";
 import { HAS_DATA } from "./fidelity.ts";
 import { encodeGrantees, LIST_GRANTS, REPEAT_GRANTS } from "./grants.ts";
@@ -182,7 +183,12 @@ export function copyProgram(plan: CopyPlan, image?: string): TransferProgram {
   const input: Record<string, string> = source === STREAM
     ? { MODE: "load" }
     : { MODE: "copy", ...dumpVariables({ ...plan, source }) };
-  return { major, image, command: COMMAND, env: { ...input, ...loadVariables(plan), LINK_OPTIONS } };
+  return {
+    major,
+    image,
+    command: COMMAND,
+    env: { ...input, ...loadVariables(plan), LINK_OPTIONS, LOGIN_NOT_ALLOWED },
+  };
 }
 
 /** Returns the program that gives a dump to the streamer. It uses zstd where it can, and otherwise gzip. */
@@ -194,6 +200,7 @@ export function backupProgram(plan: DumpPlan, image?: string): TransferProgram {
     HAS_DATA,
     WAS_EMPTY,
     LINK_OPTIONS,
+    LOGIN_NOT_ALLOWED,
     MAY_USE_ZSTD: String(plan.source.major >= 16),
     SOURCE_OPTIONS: `${dump.SOURCE_OPTIONS} -c ${BACKUP_TCP_TIMEOUT}`,
   };

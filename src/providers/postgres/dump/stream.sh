@@ -24,6 +24,11 @@ lost_server() {
   echo "$PGHOST:$PGPORT"
 }
 
+# The Job has other logins than the operator, and its pod has another address.
+login_refused() {
+  grep -aqE '^(psql|pg_dump|pg_restore): error: connection to .*(pg_hba\.conf|(Ident|LDAP|PAM) authentication failed)' ./*.log
+}
+
 # Opens the FIFO as descriptor 4, which stays open until the script exits.
 open_stream() {
   (umask 0; mkfifo "$STREAM_DIR/dump") || return

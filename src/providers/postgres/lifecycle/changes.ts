@@ -115,7 +115,7 @@ export function update(
       await requireConfined(session, found);
       record = {
         ...record,
-        extensions: await installExtensions(session, found, extensions, server.parameters),
+        extensions: await installExtensions(session, found, extensions),
       };
     }
     record = await limitLogins(session, found, record, request).catch(change.explain);

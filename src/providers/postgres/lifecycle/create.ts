@@ -178,7 +178,7 @@ export async function completeSteps(
     const found = await read();
     if (found?.exists !== true) return;
     try {
-      const extensions = await installExtensions(session, found, record.pendingExtensions, server.parameters);
+      const extensions = await installExtensions(session, found, record.pendingExtensions);
       record = { ...record, extensions };
     } catch (error) {
       if (error instanceof NeedsSuperuser) obstacle = error.message;

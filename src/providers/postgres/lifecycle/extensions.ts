@@ -9,9 +9,9 @@
  */
 import { printable } from "../../classify.ts";
 import { ProviderError } from "../../provider.ts";
+import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { askForTemplate, type TemplateParameters } from "../catalog/template.ts";
-import { versionOf } from "../catalog/versions.ts";
+import { EXTENSIONS_GUIDE } from "../catalog/template.ts";
 import { ignoreTenantError, MAX_ADVICE } from "../errors.ts";
 import { UNTRACKED } from "../record.ts";
 import type { Session } from "../session.ts";
@@ -26,7 +26,6 @@ async function requireTrusted(
   session: Session,
   found: CatalogEntry,
   names: readonly string[],
-  parameters: TemplateParameters,
 ) {
   const trusted = await session.query<{ name: string }>(
     `SELECT name FROM pg_available_extensions JOIN pg_available_extension_versions USING (name)
@@ -39,12 +38,14 @@ async function requireTrusted(
   // An extension's script can call functions that the tenant has planted, unless it could never log in.
   const risk = found.record?.unchecked
     ? ""
-    : "That can run the tenant's code, so the superuser must trust the tenant. ";
-  const fix = askForTemplate(parameters, versionOf(found.row.version).major, statements, found.name);
+    : "Installing can run code from the database as a superuser, so the administrator must trust the tenant. ";
+  const where = `as a superuser, in database ${printable(found.name)} on ${found.record?.address}`;
+  const fix = askToRun(statements.join("; "), where);
+  const subject = statements.length === 1 ? "an extension" : "some extensions";
   throw new NeedsSuperuser(
     "rejected",
-    `Only a superuser can install these extensions on ${found.record?.address}. ${risk}` +
-      `Restores need them in the class's template too. ${fix}`,
+    `Only a superuser can install ${subject} in spec.extensions. ${risk}${fix} ` +
+      `Backups can be restored only after the further steps in ${EXTENSIONS_GUIDE}.`,
     { code: "InvalidParameter", maxLength: MAX_ADVICE },
   );
 }
@@ -69,13 +70,12 @@ export function installExtensions(
   session: Session,
   found: CatalogEntry,
   wanted: readonly string[],
-  parameters: TemplateParameters,
 ): Promise<Record<string, number>> {
   return visit(session, found, async (inner) => {
     const present = await readExtensions(inner);
     const missing = [...new Set(wanted)].filter((extension) => !Object.hasOwn(present, extension));
     if (missing.length === 0) return present;
-    await requireTrusted(inner, found, missing, parameters);
+    await requireTrusted(inner, found, missing);
     await inner.mutate(createExtensions(found.owner, missing));
     return await readExtensions(inner);
   });

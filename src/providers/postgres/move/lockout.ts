@@ -115,8 +115,8 @@ export async function lockoutOf(
     };
   }
   const caveat = isImport
-    ? "Unlike the advice for the import, this fix takes their access away, so first give their applications a connection Secret."
-    : "They keep their grants on tables if the new server has roles of the same names.";
+    ? "The SQL below takes their access away, so first give their applications a connection Secret."
+    : "The SQL below takes their access away. See docs/reference/postgres.md#other-logins-that-write.";
   // A message that is cut would lose the way back. An import's also needs room for the new server's roles.
   const room = isImport ? MAX_REFUSAL - 1_000 : MAX_REFUSAL;
   for (let count = all.length;; count = Math.floor(count * 0.9)) {
@@ -139,7 +139,7 @@ function advice(found: CatalogEntry, all: readonly Access[]): Required<Lockout> 
     statements.length === 0 ? [] : [`To undo that, run (${where}): ${statements.join("; ")};`];
   const message = [
     ...disabled.length > 0
-      ? [`The fix keeps ${listed(disabled)} out of every database on the old server.`]
+      ? [`The SQL keeps ${listed(disabled)} out of every database on the old server.`]
       : [],
     askToRun(close.join("; "), "on the old server, in the database postgres"),
     ...undo(grants, "on the new server after the move, or on the old one if the database stays"),

@@ -8,7 +8,7 @@ import { type Clock, NOW } from "../../../util/clock.ts";
 import { messageOf } from "../../../util/text.ts";
 import { printable } from "../../classify.ts";
 import { askToRun } from "../../sql/servers.ts";
-import { classifySqlState, sqlState } from "../errors.ts";
+import { classifySqlState, hbaRefusal, sqlState } from "../errors.ts";
 import type { Session } from "../session.ts";
 import { asRole, identifier } from "../statements.ts";
 
@@ -57,6 +57,8 @@ export class PublicSchema {
     } catch (error) {
       const state = sqlState(error);
       if (state === undefined || !["rejected", "unauthorized"].includes(classifySqlState(state))) throw error;
+      const refusal = hbaRefusal(error, "operator");
+      if (refusal !== undefined) return refusal;
       const why = printable(messageOf(error));
       return state === "42501"
         ? `The owner of database ${database} cannot create tables, and the operator cannot grant that (${why}). ` +

@@ -8,7 +8,8 @@
  */
 import { shortChecksum } from "../../../util/checksum.ts";
 import { printable } from "../../classify.ts";
-import { askForTemplate, collationProblem } from "../catalog/template.ts";
+import { askToRun } from "../../sql/servers.ts";
+import { collationProblem, EXTENSIONS_GUIDE } from "../catalog/template.ts";
 import type { Description, LocaleOptions } from "../dump/description.ts";
 import {
   type Contents,
@@ -21,8 +22,7 @@ import { readLocale } from "./locale.ts";
 import type { Step } from "./step.ts";
 
 const USE_MATCHING_TEMPLATE =
-  "Ask an administrator to create a template that matches, and to set the class " +
-  "parameter template to it. If other databases need the present one, set it only for a restore or a recovery.";
+  "Ask an administrator for a template that matches, as described in docs/reference/postgres.md#templates.";
 
 /** Returns the cause and the fix if an empty `target` lacks extensions that its owner cannot install. */
 export function extensionProblem({ server }: Step, source: Contents, target: Contents): string | undefined {
@@ -36,11 +36,17 @@ export function extensionProblem({ server }: Step, source: Contents, target: Con
       USE_MATCHING_TEMPLATE;
   }
   const names = listed(missing.map(({ name }) => name));
+  const { template = "template0" } = server.parameters;
+  const isNew = template === "template0";
+  const cause =
+    `Only a superuser can install ${names}, which must therefore come from the class's template database.`;
+  const guide = isNew
+    ? `The class has none, so first create one as described in ${EXTENSIONS_GUIDE}.`
+    : `See ${EXTENSIONS_GUIDE}.`;
+  const where = `as a superuser, in ${isNew ? "the template" : printable(template)} on each server`;
   return withWholeStatements(
     installStatements(source, target),
-    (statements) =>
-      `Only a superuser can install ${names}, so the class needs a template with that. ` +
-      askForTemplate(server.parameters, server.info!.version.major, statements),
+    (statements) => `${cause} ${guide} ${askToRun(statements.join("; "), where)}`,
   );
 }
 

@@ -23,10 +23,8 @@ export async function describeTemplateObjects(inner: Session, template: string) 
   const objects = await inner.query<{ name: string; fix: string }>(OBJECTS);
   const [quoted, names] = [identifier(template), listed(objects.map(({ name }) => name))];
   const cause = `The template ${quoted} cannot supply extensions, because it also holds ${names}.`;
-  const keepOut = "Once all are gone, keep scripts out with this, in another database: " +
-    `ALTER DATABASE ${quoted} ALLOW_CONNECTIONS false; pg_dumpall then skips the template, ` +
-    "and pg_upgrade refuses it until you allow connections again.";
-  const where = "in the template on each server, unless new databases need that";
+  const keepOut = "To keep such objects from coming back, see docs/reference/postgres.md#templates.";
+  const where = "in the template on each server, unless new databases need these objects";
   const drops = [...new Set(objects.map(({ fix }) => printable(fix)))];
   const withFix = withWholeStatements(
     drops,

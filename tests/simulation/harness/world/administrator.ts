@@ -12,6 +12,7 @@ import { restore } from "../../../../src/plugin/commands/restore.ts";
 import type { Invocation } from "../../../../src/plugin/invocation.ts";
 import { messageOf } from "../../../../src/util/text.ts";
 import { runPlugin } from "../../../support/plugin.ts";
+import { idsToSkip } from "../../../support/skips.ts";
 import { NEIGHBOR } from "../../../support/transfers/neighbor.ts";
 import { requestTransfer } from "../../../support/transfers/requests.ts";
 import { RecoverOracle } from "../oracles/recover.ts";
@@ -153,7 +154,9 @@ export class Administrator {
       if (!isSameDatabase(source.providerId, target)) this.#oracle.decided([source.providerId, target]);
       return;
     }
-    const [, name, ids] = /"kubectl annotate edb (\w+) [^"]*=([^"]+)"/.exec(output) ?? [];
+    // The advice is in the line that starts with the resource's name, or in one of the lines below it.
+    const paragraph = output.split(/^ *default\//m).find(idsToSkip) ?? "";
+    const [name, ids] = [/^\w+/.exec(paragraph)?.[0], idsToSkip(paragraph)];
     if (name === undefined || output.includes("Repeat the command")) return;
     this.#trace(`${name} skips ${ids}`);
     this.#oracle.decided(ids!.split(","));

@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { skipping } from "../../../support/skips.ts";
+import { idsToSkip, skipping } from "../../../support/skips.ts";
 import { type Region, type Regions, restoresIn } from "../../../support/transfers/regions.ts";
 import { RowsOracle } from "../oracles/rows.ts";
 import type { Step } from "../plans/stories.ts";
@@ -199,7 +199,7 @@ export class StoryPlayer {
     if (isFork && rows?.every((row) => region.rows?.includes(row))) this.#hasChosen.add(region);
     const commands = restoresIn(output);
     const known = isFork ? commands.find((each) => each.includes(`=${wanted} `)) : undefined;
-    const named = output.includes("name an older point") && !region.rows?.length
+    const named = output.includes("#if-another-cluster-may-have-newer-data") && !region.rows?.length
       ? `restore orders --from=${wanted} --yes`
       : undefined;
     // A database that started empty and never had a backup can get only an earlier database's.
@@ -210,7 +210,7 @@ export class StoryPlayer {
     const isInUse = (region === this.#active || this.#hasChosen.has(region)) && region.rows !== undefined;
     if (known !== undefined) this.#hasChosen.add(region);
     if (command !== undefined && !isInUse) return void await region.edb(command);
-    const [, ids] = /"kubectl annotate edb orders [^"]*=([^"]+)"/.exec(output) ?? [];
+    const ids = idsToSkip(output);
     // If the applications' database left no backup, a rehearsal's may be the only one that is not purged.
     const mustStartOver = this.#oracle.isExempt && output.includes("Other clusters with such backups");
     // A database that already has the rows needs no earlier one.

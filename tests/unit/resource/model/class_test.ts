@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { PINNED_CLASS } from "../../../../src/api/constants.ts";
 import type { ClassView } from "../../../../src/resource/view.ts";
 import { isNew } from "../../../../src/resource/model/resource.ts";
@@ -8,7 +8,12 @@ import {
   RESOURCE_UID,
   type ResourceOverrides,
 } from "../../../support/builders.ts";
-import { classNameOf, notAllowed } from "../../../../src/resource/model/class.ts";
+import {
+  adjustedDuration,
+  classNameOf,
+  notAllowed,
+  withClass,
+} from "../../../../src/resource/model/class.ts";
 
 const pinned = { annotations: { [PINNED_CLASS]: "gold" } };
 const withoutFinalizer = (change: ResourceOverrides = {}) =>
@@ -83,6 +88,25 @@ Deno.test("limits match versions by component and engines case-insensitively", (
   assertEquals(violation({ sizeGb: 10 }, { sizeGb: { min: 10, max: 10 } }), undefined);
   assertMatch(violation({}, { engines: [] }) ?? "", /^spec\.engine/);
   assertEquals(violation({}, {}), undefined);
+});
+
+Deno.test("a refusal names the field of the class that would allow the spec", () => {
+  const cases: [string, ResourceOverrides["spec"], ClassView["allowed"]][] = [
+    ["extensions", { extensions: ["pg_trgm"] }, undefined],
+    ["parameters", { parameters: { locale: "C" } }, {}],
+    ["parameters", { parameters: { locale: "C" } }, { parameters: [{ name: "locale", values: ["sv_SE"] }] }],
+    ["engines", {}, { engines: [] }],
+    ["versions", {}, { versions: [] }],
+    ["sizeGb", { sizeGb: 2 }, { sizeGb: { max: 1 } }],
+    ["deletionPolicies", { deletionPolicy: "Retain" }, { deletionPolicies: ["Delete"] }],
+    ["recoveryWindow", { recoveryWindow: "90d" }, {}],
+    ["minRotationInterval", { rotation: { interval: "1m" } }, {}],
+  ];
+  for (const [field, spec = {}, allowed] of cases) {
+    const [object, view] = [buildResource({ spec }), { class: { name: "gold", allowed } }];
+    const message = notAllowed(object, view) ?? adjustedDuration(withClass(object, view));
+    assertStringIncludes(message ?? "", `spec.allowed.${field} `);
+  }
 });
 
 Deno.test("a class allows only the extensions that it lists", () => {

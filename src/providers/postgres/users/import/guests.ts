@@ -75,12 +75,18 @@ export async function closing(
   const grantees = [operator, ...kept.slice(0, MAX_GRANTS)].join(", ");
   return [{
     sentences: [
-      "Every tenant can connect to the database. GRANT CONNECT keeps that right for the logins that it lists.",
+      "Every tenant can connect to the database.",
+      isComplete
+        ? "The SQL limits that to the logins in GRANT CONNECT."
+        : "The logins in GRANT CONNECT keep that right, and the next check gives further statements.",
       unknown &&
-      `The operator cannot tell whether these need it, so remove any that do not: ${named(unknown)}.`,
-      isComplete ? "REVOKE takes it from all others." : "The next check gives further statements.",
+      `The operator cannot tell whether these logins need access, so remove any that do not: ${
+        named(unknown)
+      }.`,
       another &&
-      `These seem to use only other databases, and lose access unless you add them: ${named(another)}.`,
+      `These logins seem to use only other databases, and lose access unless you add them: ${
+        named(another)
+      }.`,
     ],
     statements: [
       `GRANT CONNECT ON DATABASE ${database} TO ${grantees}`,

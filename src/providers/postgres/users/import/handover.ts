@@ -72,9 +72,7 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
     needsQueries: administrators.length > 0,
     sentences: [
       `The Secret's login cannot alter the objects of ${named(givers)}. ` +
-      `The loop gives their schemas, tables, ` +
-      `types and routines to ${owner}, keeps the grants on those, and adds the resource's users. ` +
-      "It shares their large objects, and briefly locks the tables.",
+      `The SQL gives them to ${owner}, and briefly locks the tables.`,
       definers.length > 0 &&
       `These SECURITY DEFINER routines then run with only the rights of ${owner}: ${named(definers)}.`,
       givers.some((role) => role.hasPolicies) &&
@@ -85,7 +83,7 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
         named(administrators)
       } soon, because the Secret's login can add triggers to them.`,
       logins.length > 0 && `${owner} also gets what ${named(logins)} may do with the other objects.`,
-      hasDefaults && `Whoever gets access to their new objects also gets it to those of ${owner}.`,
+      hasDefaults && `Default privileges on their new objects then also apply to those of ${owner}.`,
     ],
     queries: [
       // In a fixed order, every attempt could collide with the same transactions.
@@ -104,11 +102,8 @@ function shareLaterObjects(survey: Survey, members: readonly Holder[], owner: st
   const acting = members.filter(({ canActAsOwner }) => canActAsOwner);
   return {
     sentences: [
-      `Default privileges let ${owner} use the later objects of ${named(members)}.`,
       acting.length > 0 &&
-      `SET role makes new sessions of ${named(acting)} in this database act as ${owner}, ` +
-        "so that it owns their new tables and is their current_user. " +
-        "Run later migrations in new sessions, and CREATE DATABASE from another database.",
+      `New sessions of ${named(acting)} then act as ${owner}, so reconnect before the next migration.`,
     ],
     statements: acting.map(({ name }) =>
       `ALTER ROLE ${name} IN DATABASE ${survey.database} SET role = ${owner}`
@@ -131,7 +126,7 @@ export function membership(
   return {
     sentences: [
       members.length > 0 &&
-      `GRANT gives ${named(members)} all rights of ${owner}, ` +
+      `The SQL gives ${named(members)} all rights of ${owner}, ` +
         "so first confirm that each is the application's role.",
       altered.length > 0 &&
       `INHERIT lets ${named(altered)} use the rights of all their roles without SET ROLE.`,
@@ -148,9 +143,7 @@ function shareTables(guests: readonly Holder[], owner: string): Remedy {
   return {
     sentences: [
       `These roles own tables, but may not be the application's: ${named(guests)}. ` +
-      "They keep those and gain nothing. " +
-      `The loop lets ${owner} read and write their present and future tables. ` +
-      `If the Secret's login must alter them too, grant ${owner} to that role afterward.`,
+      `The SQL lets ${owner} read and write their present and future tables.`,
     ],
     queries: [
       `SELECT unnest(ARRAY['GRANT USAGE ON SCHEMA ' || relnamespace::regnamespace,

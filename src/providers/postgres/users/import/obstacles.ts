@@ -15,13 +15,11 @@ export function heldByObstacles({ obstacles, isReadable }: Survey, secret: "wait
   const backups = isReadable
     ? "The Secret and the backups do not wait for that."
     : "The Secret does not wait for that. The backups wait, because the owner cannot read every row.";
+  const names = named(objectsIn(obstacles));
   return {
     sentences: [
-      `An administrator owns these objects, and any code that they call runs with its rights: ${
-        named(objectsIn(obstacles))
-      }.`,
-      "The import must change owners, which could give those rights to the Secret's login.",
-      `First ask an administrator to follow ${OBSTACLES_GUIDE}.`,
+      `The import could give the Secret's login an administrator's rights through these objects: ${names}.`,
+      `First ask an administrator to make them safe, as described in ${OBSTACLES_GUIDE}.`,
       secret === "waits" ? "The Secret and the backups wait until then." : backups,
     ],
   };

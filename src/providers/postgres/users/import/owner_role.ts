@@ -130,25 +130,25 @@ function changeOwner(owner: Owner, next: Owner | undefined): [Remedy, Remedy] {
   const example = owner.elsewhere === null ? "" : `, for example in ${owner.elsewhere}`;
   const cause = isConfined(owner)
     ? `The operator may not manage database ${database}.`
-    : `The owner role ${owner.name} has privileges outside database ${database}${example}, which applications would get.`;
+    : `The owner role ${owner.name} has privileges outside database ${database}${example}, and the Secret's login would get them.`;
   const name = next?.name ?? dedicated;
   const before: Remedy = next === undefined
     ? {
-      sentences: [cause, `CREATE ROLE makes ${name}, which cannot log in, and which the operator manages.`],
+      sentences: [cause],
       statements: [`CREATE ROLE ${name} ADMIN ${operator}`],
       mustSucceed: true, // Someone else may have taken the name meanwhile.
     }
     : {
       sentences: [
         cause,
-        !next.granted && `ADMIN OPTION lets the operator give the Secret's login the role ${name}.`,
+        !next.granted && `The SQL lets the operator give the Secret's login the role ${name}.`,
       ],
       statements: [!next.granted && `GRANT ${name} TO ${operator} WITH ADMIN OPTION`],
     };
   if (next === owner) return [before, { sentences: [] }];
   return [before, {
     sentences: [
-      `ALTER DATABASE gives the database to ${name}.`,
+      `The SQL gives the database to ${next ? "the" : "the new"} role ${name}.`,
       next && "First confirm that it is the application's role.",
     ],
     statements: [`ALTER DATABASE ${database} OWNER TO ${name}`],

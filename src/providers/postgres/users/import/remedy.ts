@@ -43,7 +43,7 @@ export function describeRemedies(remedies: readonly Remedy[], database?: string)
     const position = remedies.some(({ needsQueries }) => needsQueries) ? 0 : statements.length;
     statements.splice(position, 0, stopOutside(database!));
     statements.push(executing(queries));
-    sentences.push("Whoever runs this must be a superuser, or a member of the objects' old and new owners.");
+    sentences.push("The details are in docs/reference/postgres.md#the-sql-of-an-import.");
   }
   if (statements.length === 0) return sentences.join(" ");
   const isAtomic = queries.length > 0 || remedies.some(({ mustSucceed }) => mustSucceed);
