@@ -94,18 +94,22 @@ function otherWays(
   }
   if (recoveryBlock?.point !== undefined) {
     const flags = recoveryBlock.clusters.map((id) => `--ignore-cluster=${id}`).join(" ");
-    lines.push(`Only if nobody needs the other cluster's data, as after a rehearsal, add ${flags}.`);
+    lines.push(
+      `Only if nobody needs the other cluster's data, as after a rehearsal, add ${flags} to this command.`,
+    );
   }
   if (recoveryBlock?.ends) {
     lines.push("To reject one cluster's version for all databases, add --ignore-cluster with its ID.");
-  }
-  if (failure !== undefined && transfer?.phase === "Failed" && transfer.source.backup !== undefined) {
-    lines.push(`The backup was not loaded. ${UNLOADABLE_ADVICE}`);
   }
   // Replaced data was on the lost server.
   const points = restorePointsOf(resource, all).filter(({ intent, unready }) =>
     intent.kind === "Restore" && !unready
   );
+  const loadFailed = failure !== undefined && transfer?.phase === "Failed" &&
+    transfer.source.backup !== undefined;
+  if (loadFailed || points[0]?.trialFailedAt !== undefined) {
+    lines.push(`The backup was not loaded. ${UNLOADABLE_ADVICE}`);
+  }
   const names = points.slice(0, POINTS_SHOWN).map(({ name, empty, trialFailedAt, otherTimeline }) => {
     if (otherTimeline) return `${name} (other timeline)`;
     if (trialFailedAt !== undefined) return `${name} (trial failed)`;

@@ -85,8 +85,8 @@ export function awaitingBucket(ctx: Context): ConditionValue {
 export function backupObstacle(ctx: Context, lost: readonly LostDatabase[]): string {
   const listed = lost.filter(({ isForeign }) => !isForeign);
   if (listed.length === 0) {
-    return "The backups are from another cluster. Only if this cluster replaces that one for good, " +
-      `ask an administrator to add its ID to recovery.previousClusters in class ${
+    return "The backups are from another cluster. Only if this cluster replaces a cluster that is gone for good, " +
+      `ask an administrator to add that cluster's ID to recovery.previousClusters in class ${
         quote(ctx.view.class.name)
       }.`;
   }

@@ -144,6 +144,9 @@ export function freshStartAdvice(ctx: Context): string {
     ...expectedPredecessors(situation),
     ...situation.lost.filter((each) => !isSkipped(each, situation)),
   ];
+  if (earlier.length === 0 && requestedId(object) !== undefined) {
+    return `For ${newDatabaseText(object)} instead, remove spec.providerId.`;
+  }
   const skip = skipAdvice(earlier.map(({ id }) => id));
   const first = requestedId(object) === undefined ? "" : "remove spec.providerId and ";
   return `For ${newDatabaseText(object)} instead, ${first}${skip}.`;

@@ -39,11 +39,11 @@ const FLAWS: Readonly<Record<Flaw, string>> = {
   unreadable: "cannot be read. Ask an administrator to check the class's ageIdentity.",
   newerFormat: "has a newer format. Ask an administrator to upgrade the operator.",
   otherTenant: "belongs to another tenant. Ask an administrator who has used the database since.",
-  trialFailed: `did not load in its trial restore. ${UNLOADABLE_ADVICE}`,
+  trialFailed: "did not load in its trial restore.",
   needsAdministrator: `has objects that only an administrator can create. ${UNLOADABLE_ADVICE}`,
   recreated: "is from after someone dropped the database and created it again.",
   emptied: "is empty, but an older one has data.",
-  predatesRestore: "is from before someone restored the backup of an earlier database with this name.",
+  predatesRestore: "was taken before the last restore, so it lacks the restored data.",
   future: "is dated in the future, so its age is unknown.",
   missing:
     "is not in the bucket. If the class had another spec.backups.url, ask an administrator to copy the backups here.",
@@ -56,9 +56,9 @@ const REFUSED_AS_LATEST: readonly Flaw[] = ["future", "unreadable", "newerFormat
 export const READING_BACKUPS = "The operator is reading its backups.";
 
 /** A server that the class lacks may still run, and then has newer data than any backup. */
-export const ADD_SERVER_FIRST =
-  "If the database's server still exists, ask an administrator to add it to the class.";
+export const ADD_SERVER_FIRST = "If its server still exists, ask an administrator to add it to the class.";
 
+const FLAW_GUIDE = "docs/reference/backups.md#if-the-newest-backup-has-a-problem";
 const OTHER_CLUSTER_GUIDE = "docs/reference/backups.md#if-another-cluster-may-have-newer-data";
 
 /** It gives no command, because listing a live cluster in `previousClusters` does harm. */
@@ -200,7 +200,7 @@ function endAdvice(object: ExternalDatabase, end: Point): string {
   const which = `in cluster ${quote(cluster)} (server ${server}, ${dataTime})`;
   if (flaw === undefined) return `For the one ${which}, run "${restoreCommand(object, end)}".`;
   const command = flaw === "otherTenant" ? "" : ` To try it, run "${restoreCommand(object, end)}".`;
-  return `The one ${which} ${FLAWS[flaw]}${command}`;
+  return `The one ${which} ${FLAWS[flaw]}${command} See ${FLAW_GUIDE}.`;
 }
 
 /** Returns a sentence with the command that lists a resource's restore points. */
@@ -208,7 +208,7 @@ export function listAdvice({ metadata: { name, namespace } }: ExternalDatabase):
   return `To list the restore points, run "kubectl edb status ${name} -n ${namespace}".`;
 }
 
-/** The first command leads to the newest rows. */
+/** The command leads to the newest rows. */
 function flawAdvice(
   object: ExternalDatabase,
   { name, flaw, points }: NewestData & { outcome: "flawed" },
@@ -220,15 +220,10 @@ function flawAdvice(
   const subject = flaw === "otherTenant" || backupIdOf(name) === undefined
     ? "The newest data"
     : `The newest backup, ${name},`;
-  const commands = [
-    doubtful && `To try the data of ${doubtful.dataTime}, run "${restoreCommand(object, doubtful)}".`,
-    older && `To accept the older data of ${older.dataTime}, run "${restoreCommand(object, older)}".`,
-  ].filter(Boolean);
-  if (commands.length === 0) commands.push(listAdvice(object));
-  if (name !== undefined && (flaw === "emptied" || flaw === "predatesRestore")) {
-    commands.push(`To use the newest all the same, run "${restoreCommand(object, { name })}".`);
-  }
-  return `${subject} ${FLAWS[flaw]} ${commands.join(" ")}`;
+  const next = doubtful ?? older;
+  const purpose = doubtful === undefined ? "To accept the older data" : "To try the data";
+  const step = next && `${purpose} of ${next.dataTime}, run "${restoreCommand(object, next)}".`;
+  return `${subject} ${FLAWS[flaw]} ${step ?? listAdvice(object)} The other choices are in ${FLAW_GUIDE}.`;
 }
 
 /** Returns how to get missing data back, if there is a restore point. */

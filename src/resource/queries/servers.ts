@@ -10,7 +10,7 @@ import { type CreateRequest, serverOf } from "../../providers/provider.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import { type ConditionValue, no, normalize, unknown } from "../conditions/condition.ts";
 import { ACCOUNT_ADVICE, causeThen, readFailureReason } from "../conditions/provider_failure.ts";
-import { ADD_SERVER_FIRST, recoveryAdvice } from "../conditions/recovery_advice.ts";
+import { recoveryAdvice } from "../conditions/recovery_advice.ts";
 import type { Context } from "../context.ts";
 import { isTerminating } from "../model/resource.ts";
 import { isObserveOnly, observedId } from "../model/spec.ts";
@@ -76,7 +76,10 @@ function lostWithServer(ctx: Context, { problem, closed }: Pick<ServerView, "pro
   const cause = problem === undefined
     ? absenceOf(serverOf(providerId), endpoint)
     : normalize(problem.message);
-  return causeThen(cause, recoveryAdvice(ctx, ADD_SERVER_FIRST));
+  return causeThen(
+    cause,
+    recoveryAdvice(ctx, "If the server still exists, ask an administrator to add it to the class."),
+  );
 }
 
 function absenceOf(identity: string, endpoint: string | undefined): string {

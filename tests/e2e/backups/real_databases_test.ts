@@ -24,7 +24,7 @@ Deno.test("backups of real databases", async (t) => {
   const follow = async (message: string) => {
     const creation = await blockWith(/docs\/\S+\.md/.exec(message)![0], "CREATE DATABASE");
     const template = /CREATE DATABASE (\w+)/.exec(creation)![1];
-    const [, also] = /in database (\w+) on /.exec(message) ?? [];
+    const [, also] = /in database (\w+)\)/.exec(message) ?? [];
     const install = fixIn(message).join("; ");
     for (const server of [rig.from, rig.to]) {
       if (message.includes("first create one")) {

@@ -93,13 +93,12 @@ export async function exitsWith(expected: number, { world, classes }: LossRig, f
   return output;
 }
 
-/** Runs the first restore command in a message, or the one at `index`. Returns the ID of the backup that it loaded. */
+/** Runs the first restore command in a message. Returns the ID of the backup that it loaded. */
 export async function follow(
   { world, status }: LossRig,
   message: string,
-  index = 0,
 ): Promise<string | undefined> {
-  const [, args] = [...message.matchAll(/"kubectl edb restore (.*?)"/g)][index] ?? [];
+  const [, args] = /"kubectl edb restore (.*?)"/.exec(message) ?? [];
   assert(args, message);
   await runPlugin(world, restore, `${args} --yes`);
   await world.reaches("orders", "Ready", "True/Available");

@@ -4,6 +4,7 @@
  * @module
  */
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import REFERENCE from "../../../docs/reference/backups.md" with { type: "text" };
 import { UNLOADABLE_ADVICE } from "../../../src/api/restore_points.ts";
 import type { Trial } from "../../../src/backups/manifest.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
@@ -20,7 +21,7 @@ function loseWithRecord({ world, transfers: { storage, oracle }, status }: LossR
   return id;
 }
 
-/** Each spoils the newest backup, and returns the backups that the advice must offer, in its order. */
+/** Each spoils the newest backup, and returns the backups to choose from. The message must offer the first. */
 const FLAWS: Record<string, (rig: LossRig) => Promise<("newest" | "older")[]>> = {
   async "failed its trial"(rig) {
     await rig.skip(8 * DAY);
@@ -61,10 +62,17 @@ for (const [flaw, spoil] of Object.entries(FLAWS)) {
       const output = await exitsWith(1, rig);
       assertStringIncludes(output, rig.stored().at(-1)!);
       assertEquals([rig.status().transfer, rig.open()], [undefined, ["a"]]);
-      assertEquals(output.match(/(?<=--from=backup.)\S+/g), offered);
-      // One run of each pair follows the first command, and the other the last.
-      const index = loss === "lose" ? 0 : offered.length - 1;
-      assertEquals(await follow(rig, output, index), offered[index]);
+      assertEquals(output.match(/(?<=--from=backup.)\S+/g), [offered[0]]);
+      for (const text of [...offered, "#if-the-newest-backup-has-a-problem"]) {
+        assertStringIncludes(output, text!);
+      }
+      // One run of each pair follows the message, and the other makes the last choice in the linked section.
+      const linked = /^kubectl edb restore .*/m.exec(REFERENCE)![0].replace(
+        '"${POINT:?}"',
+        `backup/${offered.at(-1)}`,
+      );
+      const [advice, expected] = loss === "lose" ? [output, offered[0]] : [`"${linked}"`, offered.at(-1)];
+      assertEquals(await follow(rig, advice), expected);
       await exitsWith(0, rig);
     });
   }

@@ -48,8 +48,7 @@ lossTest("recover takes nothing until the class lists the cluster with the newes
 lossTest("--ignore-cluster takes the older data, and the notes come before the plan", async (rig, older) => {
   const newest = await recoverInSecond(rig);
   const second = loseSecond(rig);
-  await exitsWith(1, rig);
-  const [flag] = /--ignore-cluster=\S+/.exec(rig.status().recoveryProblem!)!;
+  const [flag] = /--ignore-cluster=[\w-]+/.exec(await exitsWith(1, rig))!;
   const [notes] = (await exitsWith(0, rig, flag)).split("RESTORE POINT");
   assertEquals([notes!.includes(second), loaded(rig)], [true, older]);
   // The choice can still be corrected.

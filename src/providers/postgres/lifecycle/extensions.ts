@@ -39,12 +39,12 @@ async function requireTrusted(
   const risk = found.record?.unchecked
     ? ""
     : "Installing can run code from the database as a superuser, so the administrator must trust the tenant. ";
-  const where = `as a superuser, in database ${printable(found.name)} on ${found.record?.address}`;
+  const where = `as a superuser, in database ${printable(found.name)}`;
   const fix = askToRun(statements.join("; "), where);
-  const subject = statements.length === 1 ? "an extension" : "some extensions";
+  const subject = statements.length === 1 ? "an extension" : "extensions";
   throw new NeedsSuperuser(
     "rejected",
-    `Only a superuser can install ${subject} in spec.extensions. ${risk}${fix} ` +
+    `The spec asks for ${subject} that only a superuser can install on ${found.record?.address}. ${risk}${fix} ` +
       `Backups can be restored only after the further steps in ${EXTENSIONS_GUIDE}.`,
     { code: "InvalidParameter", maxLength: MAX_ADVICE },
   );
