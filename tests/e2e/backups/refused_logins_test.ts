@@ -1,13 +1,15 @@
-/** Whichever login `pg_hba.conf` refuses, the message leads to the lines that allow it. @module */
+/** Whichever login `pg_hba.conf` or the bucket refuses, the message leads to the right page. @module */
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertOffersNoSkipCommand } from "../../support/skips.ts";
 import { sql } from "../postgres/support.ts";
+import { applyAll } from "../support/helm.ts";
 import { messageOf } from "../support/operator.ts";
 import { inOrder } from "../support/steps.ts";
 import { startWorld } from "./operator_rig.ts";
 
 const GUIDE = "docs/tasks/administrator/set-up-server.md#allow-the-logins";
 
-Deno.test("a login that pg_hba.conf refuses is reported with the guide", async (t) => {
+Deno.test("a refused login is reported with a link to the fix", async (t) => {
   await using stack = new AsyncDisposableStack();
   const { rig, app, ns, ...w } = await startWorld(stack);
   const step = inOrder(t);
@@ -54,5 +56,18 @@ Deno.test("a login that pg_hba.conf refuses is reported with the guide", async (
     await setRule("");
     await w.configure();
     await ns.reaches("strict", "BackedUp", "True/BackedUp");
+  });
+  await step("a bucket that refuses its key leads to the command that ends the wait", async () => {
+    const secretRef = { namespace: "default", name: "wrong" };
+    const stringData = { ...w.bucket.secret, AWS_SECRET_ACCESS_KEY: "wrong" };
+    await applyAll(rig.kube, [{ apiVersion: "v1", kind: "Secret", metadata: secretRef, stringData }]);
+    await w.configure({ secretRef });
+    await rig.restart(); // An operator that has listed the bucket once goes by that list.
+    await ns.apply("new", spec);
+    assertOffersNoSkipCommand(
+      messageOf(await ns.reaches("new", "Ready", "Unknown/ProviderUnavailable"), "Ready"),
+    );
+    await ns.followSkipAdvice("new");
+    await ns.ready("new");
   });
 });

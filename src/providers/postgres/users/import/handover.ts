@@ -71,8 +71,8 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
     // A new owner of the database could run its code through the objects that an administrator still has.
     needsQueries: administrators.length > 0,
     sentences: [
-      `The Secret's login cannot alter the objects of ${named(givers)}. ` +
-      `The SQL gives them to ${owner}, and briefly locks the tables.`,
+      `The objects of ${named(givers)} must belong to ${owner}, so that the Secret's login can alter them. ` +
+      "The SQL changes their owner, which briefly locks the tables.",
       definers.length > 0 &&
       `These SECURITY DEFINER routines then run with only the rights of ${owner}: ${named(definers)}.`,
       givers.some((role) => role.hasPolicies) &&
@@ -82,8 +82,6 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
       `Stop using the tables as ${
         named(administrators)
       } soon, because the Secret's login can add triggers to them.`,
-      logins.length > 0 && `${owner} also gets what ${named(logins)} may do with the other objects.`,
-      hasDefaults && `Default privileges on their new objects then also apply to those of ${owner}.`,
     ],
     queries: [
       // In a fixed order, every attempt could collide with the same transactions.
@@ -127,7 +125,7 @@ export function membership(
     sentences: [
       members.length > 0 &&
       `The SQL gives ${named(members)} all rights of ${owner}, ` +
-        "so first confirm that each is the application's role.",
+        `so first confirm that ${members.length === 1 ? named(members) : "each"} is the application's role.`,
       altered.length > 0 &&
       `INHERIT lets ${named(altered)} use the rights of all their roles without SET ROLE.`,
     ],

@@ -134,23 +134,22 @@ function changeOwner(owner: Owner, next: Owner | undefined): [Remedy, Remedy] {
   const name = next?.name ?? dedicated;
   const before: Remedy = next === undefined
     ? {
-      sentences: [cause],
+      sentences: [cause, `The SQL below gives the database to a new role, ${name}.`],
       statements: [`CREATE ROLE ${name} ADMIN ${operator}`],
       mustSucceed: true, // Someone else may have taken the name meanwhile.
     }
     : {
       sentences: [
         cause,
-        !next.granted && `The SQL lets the operator give the Secret's login the role ${name}.`,
+        next !== owner &&
+        `The SQL below gives the database to ${name}. First confirm that it is the application's role.`,
+        !next.granted && `The SQL lets the operator grant the role ${name} to the Secret's login.`,
       ],
       statements: [!next.granted && `GRANT ${name} TO ${operator} WITH ADMIN OPTION`],
     };
   if (next === owner) return [before, { sentences: [] }];
   return [before, {
-    sentences: [
-      `The SQL gives the database to ${next ? "the" : "the new"} role ${name}.`,
-      next && "First confirm that it is the application's role.",
-    ],
+    sentences: [],
     statements: [`ALTER DATABASE ${database} OWNER TO ${name}`],
   }];
 }
