@@ -23,7 +23,7 @@ export function withRebuildAdvice(
 }
 
 const WITHOUT_RESOURCE = "The operator cannot rebuild them, because no resource owns these databases. " +
-  "If there is no backup, see docs/reference/database-servers.md#records";
+  "If there is no backup, adopt each database through spec.adoption, as described in docs/reference/database-servers.md#records";
 
 function rebuildAdvice(
   { metadata, status }: ExternalDatabase,
