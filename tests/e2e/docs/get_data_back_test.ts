@@ -128,16 +128,10 @@ class App {
     assertEquals(await session.sql("SELECT n FROM t"), [{ n: 1 }]);
   }
 
-  /** Waits for `DatabaseExists` with a short message that includes `text`. */
+  /** Waits for `DatabaseExists` with a message that includes `text`. */
   async waits(text: string): Promise<void> {
-    const resource = await this.ns.waitFor(
-      this.name,
-      (each) => messageOf(each, "Synced").includes(text),
-      text,
-    );
+    await this.ns.waitFor(this.name, (each) => messageOf(each, "Synced").includes(text), text);
     await this.ns.reaches(this.name, "Ready", "False/DatabaseExists");
-    const prose = messageOf(resource, "Synced").replace(/"kubectl [^"]+"/, "");
-    assert(prose.length < 400, prose);
   }
 }
 

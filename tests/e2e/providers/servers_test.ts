@@ -349,7 +349,7 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     await list(a.url);
     await classIs("False", `identity=${identity}`);
     await cluster.apply("fresh", spec);
-    await notReady("fresh", ANNOTATION.abandon);
+    await notReady("fresh", "#when-a-server-has-a-new-identity");
     await cluster.delete("on-a", { wait: false });
     await notReady("on-a", `${ANNOTATION.abandon}=${(await cluster.get("on-a"))!.metadata.uid}`);
     await abandon("on-a");

@@ -146,7 +146,7 @@ async function deleteWith({ edit, world }: BackupRig, spec: Parameters<BackupRig
 
 function isNamedAsUnclaimed({ classes }: BackupRig): boolean {
   return JSON.stringify(classes.get("gold")!.status!.conditions).includes(
-    "s3://bucket/prefix/cluster-1/default/orders/",
+    "The backups in cluster-1/default/orders/",
   );
 }
 
