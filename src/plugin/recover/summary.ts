@@ -50,7 +50,7 @@ export function printSummary(invocation: Invocation, survey: Survey, failures: F
     ...bucketProblems(survey),
     ...unreachableServers(survey.status).map(({ address }) => {
       const remove = kubectlCommand(invocation, `edb server remove ${className} ${address} --lost`);
-      return `${address} is unreachable. If it is lost, run "${remove}", and repeat the command.`;
+      return `${address} is unreachable. Bring it back if you can. If it is lost, run "${remove}", and repeat the command.`;
     }),
   ];
   for (const line of problems) print(line);
@@ -92,16 +92,24 @@ function otherWays(
   if (recoveryBlock && recoveryProblem && !problemOf(resource)?.includes(recoveryProblem)) {
     lines.push(recoveryProblem);
   }
-  if (recoveryBlock?.ends) {
-    lines.push("To reject one cluster's end for all databases, add --ignore-cluster with its ID.");
+  if (recoveryBlock?.point !== undefined) {
+    const flags = recoveryBlock.clusters.map((id) => `--ignore-cluster=${id}`).join(" ");
+    lines.push(
+      `Only if nobody needs the other cluster's data, as after a rehearsal, add ${flags} to this command.`,
+    );
   }
-  if (failure !== undefined && transfer?.phase === "Failed" && transfer.source.backup !== undefined) {
-    lines.push(`The backup was not loaded. ${UNLOADABLE_ADVICE}`);
+  if (recoveryBlock?.ends) {
+    lines.push("To reject one cluster's version for all databases, add --ignore-cluster with its ID.");
   }
   // Replaced data was on the lost server.
   const points = restorePointsOf(resource, all).filter(({ intent, unready }) =>
     intent.kind === "Restore" && !unready
   );
+  const loadFailed = failure !== undefined && transfer?.phase === "Failed" &&
+    transfer.source.backup !== undefined;
+  if (loadFailed || points[0]?.trialFailedAt !== undefined) {
+    lines.push(`The backup was not loaded. ${UNLOADABLE_ADVICE}`);
+  }
   const names = points.slice(0, POINTS_SHOWN).map(({ name, empty, trialFailedAt, otherTimeline }) => {
     if (otherTimeline) return `${name} (other timeline)`;
     if (trialFailedAt !== undefined) return `${name} (trial failed)`;

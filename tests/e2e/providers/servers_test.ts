@@ -329,11 +329,11 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     const before = await a.databases();
     await cluster.apply("new", spec);
     await cluster.restart();
-    for (const cure of [`identity=${identity}`, ANNOTATION.abandon]) {
+    const link = "database-servers.md#when-a-server-has-a-new-identity";
+    for (const cure of [`identity=${identity}`, link]) {
       await Promise.all([classIs("False", cure), notReady("new", cure)]);
     }
-    await notReady("on-a", "carried over");
-    await classIs("False", provider === "postgres" ? "kubectl edb recover" : "new resources");
+    await notReady("on-a", link);
     await cluster.until(
       "it has drifted",
       async () => (await cluster.get("on-a"))!.status!.state === "Drifted",
@@ -349,7 +349,7 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     await list(a.url);
     await classIs("False", `identity=${identity}`);
     await cluster.apply("fresh", spec);
-    await notReady("fresh", ANNOTATION.abandon);
+    await notReady("fresh", "#when-a-server-has-a-new-identity");
     await cluster.delete("on-a", { wait: false });
     await notReady("on-a", `${ANNOTATION.abandon}=${(await cluster.get("on-a"))!.metadata.uid}`);
     await abandon("on-a");
