@@ -113,9 +113,8 @@ function somePaths(paths: readonly string[]): string {
 function unclaimedNote({ survey }: BucketReport): string {
   const unclaimed = survey?.unclaimed.map(({ series }) => series) ?? [];
   if (unclaimed.length === 0) return "";
-  return ` The backups in ${
-    somePaths(unclaimed)
-  } never expire, because they may be the last data of a database ` +
+  const folders = somePaths(unclaimed);
+  return ` The backups in ${folders} never expire, because they may be the last data of a database ` +
     "that is on none of the class's servers. To recover it, apply its manifest again. " +
     "The other choices are in docs/reference/backups.md#unclaimed-backups.";
 }

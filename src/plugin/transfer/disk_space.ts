@@ -14,7 +14,6 @@ export function diskSpaceLine(
   const isReopening = kind === "Recovery" && source.replaced !== undefined && source.providerId === target;
   if (kind === "Undo" || isReopening) return "  Nothing is copied, because the server still has that data.";
   if (sourceBytes === undefined) return `  ${server} needs room for the data.`;
-  return `  The data takes about ${
-    formatQuantity(sourceBytes)
-  } on disk. ${server} needs that much free space.`;
+  const size = formatQuantity(sourceBytes);
+  return `  The data takes about ${size} on disk. ${server} needs that much free space.`;
 }

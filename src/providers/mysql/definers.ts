@@ -23,8 +23,8 @@ export async function refuseOtherDefiners(
 ): Promise<void> {
   const [object] = await users.storedCode("NOT IN", usersOf(record));
   if (object === undefined) return;
-  const cause =
-    `The database has code that runs as another user, such as ${object}. Applications could gain that user's privileges.`;
+  const cause = `The database has code that runs as another user, such as the ${object}. ` +
+    "The connection Secret gets no new password, because its login could gain that user's privileges.";
   // Only the main user's request has its chosen name, so no other may create it.
   if (login.user !== undefined && !await users.exists(userOf(record, 0))) {
     throw unsafe(`${cause} The main user's message has the fix`);

@@ -86,9 +86,8 @@ export function backupObstacle(ctx: Context, lost: readonly LostDatabase[]): str
   const listed = lost.filter(({ isForeign }) => !isForeign);
   if (listed.length === 0) {
     return "The backups are from another cluster. Only if this cluster replaces a cluster that is gone for good, " +
-      `ask an administrator to add that cluster's ID to recovery.previousClusters in class ${
-        quote(ctx.view.class.name)
-      }.`;
+      "ask an administrator to add that cluster's ID to recovery.previousClusters " +
+      `in class ${quote(ctx.view.class.name)}.`;
   }
   if (listed.some(({ series }) => series.some(({ hasNewerFormat }) => hasNewerFormat))) {
     return "The backups have a newer format. Ask an administrator to upgrade the operator.";

@@ -189,9 +189,8 @@ export function otherTenant(
   return local && released
     ? `${subject} is from an earlier namespace with this name. If it is yours, ask an administrator to set recovery.namespaceMatch to Name ${where}`
     : `${subject} belongs to ${local ? "an earlier namespace in " : ""}cluster ${quote(cluster)}. ` +
-      `Only if that ${
-        local ? "namespace" : "cluster"
-      } is gone for good, ask an administrator to add the cluster's ID to recovery.previousClusters ${where}`;
+      `Only if that ${local ? "namespace" : "cluster"} is gone for good, ` +
+      `ask an administrator to add the cluster's ID to recovery.previousClusters ${where}`;
 }
 
 /** Returns the text of the Warning about a predecessor that the resource has skipped. */

@@ -368,7 +368,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Leaves the Secret unchanged and checks it again within 20 seconds. Undoes another writer's changes at intervals that grow to 5 minutes.",
     user:
-      "Choose another name in `spec.connectionSecretRef.name` or the user's `secretRef.name`, or delete an unrelated Secret so that the operator can create it. If you are renaming the resource that owns the Secret, set `spec.providerId` as the message says. If another controller provides the password, let it write its own Secret, and name that in `passwordSecretRef`.",
+      "Choose another name in `spec.connectionSecretRef.name` or the user's `secretRef.name`, or delete an unrelated Secret so that the operator can create it. If you are renaming the resource that owns the Secret, follow the guide that the message names, and set that resource's `deletionPolicy` to `Retain` before you delete it. If another controller provides the password, let it write its own Secret, and name that in `passwordSecretRef`.",
     commands: [`${PATCH} '{"spec":{"connectionSecretRef":{"name":"orders-login"}}}'`],
   },
   PasswordUnavailable: {

@@ -184,7 +184,8 @@ function doubtAdvice(doubts: readonly Doubt[]): string {
     unlistable && `A folder in the bucket cannot be read, and may have newer data: ${unlistable}.`,
     noFolder &&
     `A previous cluster has no backups in the bucket, and may have newer ones elsewhere: ${noFolder}.`,
-    used && `Another cluster has used this database, and may have newer data: ${used}.`,
+    used &&
+    `Another Kubernetes cluster has used this database, and may have newer data than this cluster: ${used}.`,
     used
       ? ASK_ABOUT_CLUSTER
       : `Ask an administrator to check the class's spec.backups, as described in ${OTHER_CLUSTER_GUIDE}.`,
@@ -197,10 +198,10 @@ function withTimes(clusters: readonly Pick<Evidence, "cluster" | "time">[]): str
 
 function endAdvice(object: ExternalDatabase, end: Point): string {
   const { cluster, server = "unknown", dataTime, flaw } = end;
-  const which = `in cluster ${quote(cluster)} (server ${server}, ${dataTime})`;
-  if (flaw === undefined) return `For the one ${which}, run "${restoreCommand(object, end)}".`;
+  const which = `from Kubernetes cluster ${quote(cluster)} (backed up from ${server} at ${dataTime})`;
+  if (flaw === undefined) return `For the version ${which}, run "${restoreCommand(object, end)}".`;
   const command = flaw === "otherTenant" ? "" : ` To try it, run "${restoreCommand(object, end)}".`;
-  return `The one ${which} ${FLAWS[flaw]}${command} See ${FLAW_GUIDE}.`;
+  return `The version ${which} ${FLAWS[flaw]}${command} See ${FLAW_GUIDE}.`;
 }
 
 /** Returns a sentence with the command that lists a resource's restore points. */

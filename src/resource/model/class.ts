@@ -135,9 +135,8 @@ export function forbiddenDeletion(object: ExternalDatabase, adopting = false): s
     ? `remove the ${ANNOTATION.abandon} annotation and spec.managementPolicy`
     : "change spec.deletionPolicy";
   return `Class ${quote(name)} does not allow deletion policy ${quote(String(policy))}. It allows ` +
-    `${
-      only(deletionPolicies)
-    }. Ask an administrator to change spec.allowed.deletionPolicies in the class, or ${fix}.`;
+    `${only(deletionPolicies)}. ` +
+    `Ask an administrator to change spec.allowed.deletionPolicies in the class, or ${fix}.`;
 }
 
 function ownsNothing(object: ExternalDatabase): boolean {
@@ -171,9 +170,8 @@ export function notAllowed(
   for (const check of [checkExtensions, checkParameters, checkRelease, checkSize, checkSwitch]) {
     const excess = check(classed, allowed ?? {});
     if (excess !== undefined) {
-      return `${excess.request}, but class ${quote(name)} allows ${excess.limit}. ${
-        limitAdvice(excess.field)
-      }`;
+      return `${excess.request}, but class ${quote(name)} allows ${excess.limit}. ` +
+        limitAdvice(excess.field);
     }
   }
   return forbiddenDeletion(classed);

@@ -94,15 +94,17 @@ export function restoreAdvice(ctx: Context): string | undefined {
   };
   const points = restorePointsOf(current, view.neighbors?.() ?? []);
   const point = suggestedPoint(points);
-  const caveat = point === points[0] ? "" : " That is not the newest restore point.";
+  const data = point === points[0] ? "data" : "older data";
   const advice = point &&
-    `To get back the data of ${point.dataTime}, run "${restoreCommand(object, point)}".${caveat}`;
+    `To get back the ${data} of ${point.dataTime}, run "${restoreCommand(object, point)}".`;
   // A backup that failed its trial may load once the cause is fixed.
   const doubtful = points.find((each) =>
     each === point || (each.trialFailedAt !== undefined && !each.otherTimeline)
   );
-  if (doubtful === undefined || doubtful === point) return advice;
-  const attempt = `To try the backup of ${doubtful.dataTime}, which failed its trial, ` +
+  if (doubtful === undefined || doubtful === point) {
+    return point === points[0] ? advice : advice && `${advice} That is not the newest restore point.`;
+  }
+  const attempt = `To try the backup of ${doubtful.dataTime}, which did not load in a test restore, ` +
     `run "${restoreCommand(object, doubtful)}".`;
   return advice === undefined ? attempt : `${attempt} ${advice}`;
 }

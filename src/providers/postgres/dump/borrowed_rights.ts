@@ -32,7 +32,8 @@ export async function borrowedRightsNotices(inner: Session): Promise<string[]> {
   const warning =
     `After the data is loaded, these objects no longer run with an administrator's rights: ${names}. ` +
     "A pooler that looks up passwords with one of them then refuses all logins. " +
-    "Reinstall each object that needs those rights, as described in docs/reference/postgres.md#objects-of-an-administrator. " +
+    "Drop each object that needs those rights, with any schema of its own, and reinstall it " +
+    "as described in docs/reference/postgres.md#objects-of-an-administrator. " +
     "Do not just change its owner, because a tenant can alter it first.";
   // Only a password lookup is sure to break. The others may be the application's, and work with the owner's rights.
   // A tenant can choose a schema's name, and a name that was cut or escaped is no longer safely quoted.

@@ -15,9 +15,8 @@ const HAS_PATH = "EXISTS (SELECT FROM unnest(o.proconfig) setting WHERE setting 
 
 /** The database's own functions that a load can call. Triggers are created after the rows. */
 const FUNCTIONS = `pg_proc o JOIN pg_language l ON l.oid = prolang
-  WHERE prokind = 'f' AND lanname IN ('sql', 'plpgsql') AND ${
-  dumped("pg_proc")
-} AND pg_has_role(proowner, 'USAGE')
+  WHERE prokind = 'f' AND lanname IN ('sql', 'plpgsql')
+  AND ${dumped("pg_proc")} AND pg_has_role(proowner, 'USAGE')
   AND prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype)`;
 
 /**

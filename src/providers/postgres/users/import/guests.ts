@@ -75,18 +75,15 @@ export async function closing(
   const grantees = [operator, ...kept.slice(0, MAX_GRANTS)].join(", ");
   return [{
     sentences: [
-      "Every tenant can connect to the database.",
+      "Every tenant of the server can currently connect to the database.",
       isComplete
         ? "The SQL limits that to the logins in GRANT CONNECT."
         : "The logins in GRANT CONNECT keep that right, and the next check gives further statements.",
       unknown &&
-      `The operator cannot tell whether these logins need access, so remove any that do not: ${
-        named(unknown)
-      }.`,
+      `Remove any of these logins from GRANT CONNECT if they do not need the database: ${named(unknown)}.`,
       another &&
-      `These logins seem to use only other databases, and lose access unless you add them: ${
-        named(another)
-      }.`,
+      "Logins that seem to use only other databases lose access, unless you add them to GRANT CONNECT: " +
+        `${named(another)}.`,
     ],
     statements: [
       `GRANT CONNECT ON DATABASE ${database} TO ${grantees}`,

@@ -71,7 +71,9 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
     // A new owner of the database could run its code through the objects that an administrator still has.
     needsQueries: administrators.length > 0,
     sentences: [
-      `The objects of ${named(givers)} must belong to ${owner}, so that the Secret's login can alter them. ` +
+      `The objects owned by ${
+        named(givers)
+      } must belong to ${owner}, so that the Secret's login can alter them. ` +
       "The SQL changes their owner, which briefly locks the tables.",
       definers.length > 0 &&
       `These SECURITY DEFINER routines then run with only the rights of ${owner}: ${named(definers)}.`,
@@ -101,7 +103,7 @@ function shareLaterObjects(survey: Survey, members: readonly Holder[], owner: st
   return {
     sentences: [
       acting.length > 0 &&
-      `New sessions of ${named(acting)} then act as ${owner}, so reconnect before the next migration.`,
+      `New sessions of ${named(acting)} then act as ${owner}, so reconnect before the next schema change.`,
     ],
     statements: acting.map(({ name }) =>
       `ALTER ROLE ${name} IN DATABASE ${survey.database} SET role = ${owner}`

@@ -130,7 +130,7 @@ function changeOwner(owner: Owner, next: Owner | undefined): [Remedy, Remedy] {
   const example = owner.elsewhere === null ? "" : `, for example in ${owner.elsewhere}`;
   const cause = isConfined(owner)
     ? `The operator may not manage database ${database}.`
-    : `The owner role ${owner.name} has privileges outside database ${database}${example}, and the Secret's login would get them.`;
+    : `The owner role ${owner.name} has privileges outside database ${database}${example}, and the login in the connection Secret would get them.`;
   const name = next?.name ?? dedicated;
   const before: Remedy = next === undefined
     ? {
