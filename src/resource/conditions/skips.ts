@@ -76,7 +76,7 @@ function lostBackupAdvice(ctx: Context, late: readonly LostDatabase[]): string |
   const caveat = point.empty ? " That backup is empty, and so are the others." : "";
   const command = restoreCommand(object, point);
   return `${ADD_SERVER_FIRST} ` +
-    `To replace this resource's data with the backup of ${point.dataTime}, run "${command}".${caveat}`;
+    `Otherwise, to replace this resource's data with the backup of ${point.dataTime}, run "${command}".${caveat}`;
 }
 
 function undecided(cause: string, earlier: readonly Skippable[]): ConditionValue {
