@@ -92,7 +92,7 @@ function printWayBack(invocation: Invocation, { spec, status }: ExternalDatabase
       `An upgrade is final. There is no way back from PostgreSQL ${version} to ${running}, ` +
         `because a restore also loads its data into ${version}.`,
     );
-  } else print("  It cannot move back to this server while that is kept.");
+  } else print("  It cannot move back to the old server while the old database is kept.");
 }
 
 /** Waits until the database has moved and its Secrets lead to it, and sees to the restart. Throws if either fails. */

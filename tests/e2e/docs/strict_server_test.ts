@@ -102,6 +102,11 @@ for (const major of [15, 18] as const) {
       await reader.run(await blockWith(SETUP, "condition=BackedUp"));
       await reader.query("CREATE TABLE orders AS SELECT 1");
     });
+    await step("the developer's guides go on with the same manifest", async () => {
+      await reader.run(await blockWith("docs/tasks/developer/create-and-connect.md", "ln -s"));
+      await reader.follow("docs/tasks/developer/use-extensions.md", "Install a trusted extension");
+      assertEquals((await ns.get("orders"))!.spec.deletionProtection, true);
+    });
     await step("both logins of each user can connect", async () => {
       await reader.apply(
         DATABASE,
