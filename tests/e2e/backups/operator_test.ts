@@ -103,14 +103,12 @@ async function damaged({ rig, app, bucket, ...w }: World) {
   await w.classIs("False/UnreadableBackups");
   await w.lists(ids.toSpliced(2, 2));
   await (await w.ask({ kind: "Restore", point: `backup/${ids[2]}` }))("Refused");
-  // The generation has risen, so even a failed restore makes a backup due.
-  const next = await w.backupAfter(async () => {
-    assertEquals((await app.shell(`kubectl edb restore db --from backup/${ids[1]} --yes`)).code, 1);
-  });
+  assertEquals((await app.shell(`kubectl edb restore db --from backup/${ids[1]} --yes`)).code, 1);
   await app.assertOn(rig.from);
   for (const [key, bytes] of originals) await bucket.put(key, bytes);
   await w.configure();
-  await w.lists([...ids, next]);
+  await w.swept();
+  await w.lists(ids); // The failed restore has made no backup due.
 }
 
 async function killed({ rig, ...w }: World) {
@@ -198,7 +196,8 @@ async function unloadable({ app, bucket, ns, ...w }: World) {
   const scheduled = (await w.listed()).at(-1)!;
   await app.query(
     `CREATE FUNCTION ok() RETURNS boolean LANGUAGE plpgsql AS 'BEGIN PERFORM FROM orders; RETURN true; END';
-    CREATE TABLE checked (n int CHECK (ok())); INSERT INTO checked VALUES (1)`,
+    CREATE TABLE checked (n int CHECK (ok())); INSERT INTO checked VALUES (1);
+    CREATE SCHEMA archive; CREATE TABLE archive.orders ()`,
   );
   {
     using _ = bucket.deny("DELETE");
@@ -209,7 +208,7 @@ async function unloadable({ app, bucket, ns, ...w }: World) {
     await w.classIs("False/ExpiryFailed");
   }
   const message = messageOf(await ns.reaches("db", "BackedUp", "False/TrialFailed"), "BackedUp");
-  await app.query(/ALTER FUNCTION .*;/.exec(message)![0].replace("name", "ok"));
+  await app.query(/ALTER FUNCTION .*;/.exec(message)![0]);
   const cured = await w.backupAfter(() => w.edb(/"kubectl edb (.*?)"/.exec(message)![1]!));
   await w.verified(cured);
   await w.configure();

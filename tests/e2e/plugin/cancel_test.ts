@@ -142,7 +142,7 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
       await using _held = await hold(to);
       assertMatch(await interrupt(app, MOVE, showsLoadOn(to)), /goes on.*kubectl edb cancel db/);
       await assertRefused(app.write(), "login refused");
-      assertMatch(await status(), /^Transfer: +Move to\s+\S+,\s+Filling/m);
+      assertMatch(await status(), new RegExp(`:${to.port}[^]*^Transfer: +Move to .*, Filling`, "m"));
       await follow(app, "docs/tasks/administrator/move-databases.md", "Cancel a move");
     }
     await assertCanceled("Move");

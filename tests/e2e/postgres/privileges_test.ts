@@ -3,7 +3,7 @@ import { createPostgresProvider } from "../../../src/providers/postgres/provider
 import { systemClock } from "../../../src/util/clock.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
-import { codeBlocks, read } from "../../docs/support.ts";
+import { codeBlocks, read, readSection } from "../../docs/support.ts";
 import { assertRejected, CALL, failure, listAll } from "../../support/provider_calls.ts";
 import { dropImport } from "../support/imports.ts";
 import { startPostgres } from "../support/postgres.ts";
@@ -137,11 +137,10 @@ const PASSWORD = "operator-0123456789";
 
 /** Returns the required and the optional SQL that sets up a server. */
 async function documented(): Promise<string[]> {
-  const sqlIn = async (page: string) =>
-    codeBlocks(await read(page)).filter(({ language }) => language === "sql");
+  const sqlIn = (text: string) => codeBlocks(text).filter(({ language }) => language === "sql");
   return [
-    (await sqlIn("docs/tasks/administrator/set-up-server.md"))[0]!,
-    ...await sqlIn("docs/reference/postgres.md"),
+    sqlIn(await read("docs/tasks/administrator/set-up-server.md"))[0]!,
+    ...sqlIn(await readSection("docs/reference/postgres.md", "Set up the servers")),
   ].map(({ text }) => text);
 }
 
