@@ -83,7 +83,9 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     LOST: first.address,
   };
   const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
-  await ProductionFiles.copyTo(directory, { bucket: bucket.name, registry: "" });
+  const files = await ProductionFiles.copyTo(directory, { bucket: bucket.name, registry: "" });
+  // A later step turns full trials on, to look into the first one.
+  await files.replace("class", "verifyMaxSizeGb: 1", "verifyMaxSizeGb: 0");
   const shell = { directory, env };
   const reader = new Reader(shell, fillIn);
   const createLogin = fillIn(await blockWith(SETUP, "CREATE ROLE"));
