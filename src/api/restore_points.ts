@@ -113,7 +113,7 @@ export function restoreCommand({ metadata }: ExternalDatabase, point: Pick<Resto
 }
 
 /** Returns the name of the point that a restore or a recovery asks for. */
-export function pointNameOf(intent: IntentOf<"Restore" | "Recovery">): string {
+export function pointNameOf(intent: IntentOf<"Restore" | "Undo" | "Recovery">): string {
   return "copy" in intent ? intent.copy.name : intent.point;
 }
 

@@ -43,6 +43,11 @@ export function isBusy({ status }: ExternalDatabase): boolean {
   return isOpen(status?.transfer) && status.transfer.kind !== "Backup";
 }
 
+/** Returns whether the operator is aborting a transfer or cleaning up after it. */
+export function isEnding({ phase }: Answer): boolean {
+  return phase === "Aborting" || phase === "CleaningUp";
+}
+
 /** Returns what the open transfer was asked to do, unless its request has been withdrawn. */
 export function acceptedIntent(database: ExternalDatabase): TransferIntent | undefined {
   const annotation = annotationOf(database) ?? "";

@@ -16,6 +16,7 @@ import {
   type Answer,
   answerTo,
   isClosedByMove,
+  isEnding,
   nounOf,
   outageOf,
   requestIn,
@@ -74,7 +75,10 @@ async function awaitEnd(invocation: Invocation, withdrawn: ExternalDatabase, req
   const ended = await reach(invocation, withdrawn, {
     advice,
     despite: "any",
-    isUnanswered: (each) => !isEnding(answerTo(request, each)!) && outageOf(each) === undefined,
+    isUnanswered: (each) => {
+      const answer = answerTo(request, each);
+      return isOpen(answer) && !isEnding(answer) && outageOf(each) === undefined;
+    },
     remaining(each) {
       const answer = answerTo(request, each);
       if (answer === undefined) throw new Error(`The status no longer shows the transfer. ${advice}`);
@@ -92,10 +96,6 @@ async function awaitEnd(invocation: Invocation, withdrawn: ExternalDatabase, req
   if (problem !== undefined) print(`Its data is unchanged, but it is not ready. ${problem}`);
   else if (kind === "Move") print(`It is open at ${ended.status?.endpoint}, with the same Secrets.`);
   else print("Its data is unchanged.");
-}
-
-function isEnding(answer: Answer): boolean {
-  return !isOpen(answer) || answer.phase === "Aborting" || answer.phase === "CleaningUp";
 }
 
 function requireUncommitted(invocation: Invocation, transfer: Answer): void {

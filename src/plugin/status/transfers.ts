@@ -6,7 +6,7 @@
 import { BACKUP_PREFIX } from "../../api/backups.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
 import { type HistoryEntry, isOpen } from "../../api/transfer.ts";
-import { nounOf } from "../cluster/transfer_status.ts";
+import { isEnding, nounOf } from "../cluster/transfer_status.ts";
 import type { Field } from "./fields.ts";
 import { ageOf, table } from "./format.ts";
 
@@ -24,9 +24,8 @@ export function transferFields({ status = {} }: ExternalDatabase, now: number, v
   const { notices = [] } = transfer;
   const summary = `${kind} ${otherEnd(transfer, status)}, ${phase}`;
   if (isOpen(transfer)) {
-    const isEnding = phase === "Aborting" || phase === "CleaningUp";
     const warnings = notices.map((notice): Field => ["", `Warning: ${notice}`]);
-    return [["Transfer:", `${summary} for ${age}`], ["", isEnding ? message : ""], ...warnings];
+    return [["Transfer:", `${summary} for ${age}`], ["", isEnding(transfer) ? message : ""], ...warnings];
   }
   if (verbose) return []; // The history has it.
   if (phase !== "Complete") return [["Transfer:", `${summary} ${age} ago`], ["", cause]];

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { pointNameOf } from "../../api/restore_points.ts";
 import type { TransferRequest } from "../../api/transfer_request.ts";
 import { shellWord } from "../../util/text.ts";
 import type { Invocation } from "../invocation.ts";
@@ -25,5 +26,5 @@ export function howToRetry(invocation: Invocation, request: TransferRequest): st
 function argumentsFor(name: string, request: TransferRequest): string[] {
   if (request.kind === "Backup") return ["backup", name];
   if (request.kind === "Move") return ["move", name];
-  return ["restore", name, `--from=${"copy" in request ? request.copy.name : request.point}`];
+  return ["restore", name, `--from=${pointNameOf(request)}`];
 }

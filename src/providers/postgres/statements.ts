@@ -188,7 +188,7 @@ export function createDatabase(
 }
 
 /** Returns the options of CREATE DATABASE for a locale. */
-export function localeOptions(major: number, { encoding, locale, collation }: Locale): string[] {
+function localeOptions(major: number, { encoding, locale, collation }: Locale): string[] {
   // A server whose default provider is ICU would ignore LC_COLLATE.
   const provider = major >= 15 && collation !== undefined ? "libc" : undefined;
   return Object.entries({
