@@ -1,4 +1,4 @@
-/** A backup loads even if its functions omit a schema, and never with other values than its source had. @module */
+/** Loads backups whose functions use unqualified names. Each load must either reproduce the source's values or fail. @module */
 import { assertEquals, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { readSection } from "../../docs/support.ts";
 import { CALL } from "../../support/provider_calls.ts";
@@ -21,7 +21,7 @@ const plpgsql = (name: string, expression: string, setting = "") =>
 const generatedBy = (name: string) =>
   `CREATE TABLE public.result (n int, value text GENERATED ALWAYS AS (${name}(n)) STORED);
   INSERT INTO public.result VALUES (2);`;
-/** The helper has no path, so it gets that of its caller. */
+/** Returns SQL for a generated column that evaluates `expression` in a function that inherits `search_path = a` from its caller. */
 const underPathA = (expression: string) =>
   plpgsql("helper", expression) + plpgsql("caller", "public.helper(n)", "SET search_path = a") +
   generatedBy("caller");
@@ -127,6 +127,15 @@ loads(
   `CREATE EXTENSION citext; ${plpgsql("same", "'A'::public.citext = 'a'")}
   CREATE MATERIALIZED VIEW result AS SELECT same(1); REFRESH MATERIALIZED VIEW result`,
 );
+loads(
+  "a helper needs its caller's path, and also reads it",
+  constant("a.rate", 7) + underPathA("current_schema() || rate()"),
+);
+loads(
+  "a caller uses set_config for a path that lacks citext",
+  `CREATE EXTENSION citext; ${plpgsql("helper", "'A'::public.citext = 'a'")}` +
+    plpgsql("caller", "set_config('search_path', 'a', true) || public.helper(n)") + generatedBy("caller"),
+);
 // A function that is not inlined appears in the call stack.
 loads(
   "a correct SQL function is still inlined",
@@ -152,6 +161,17 @@ fails(
   "a valid SQL function would compare citext as text",
   `CREATE EXTENSION citext; CREATE FUNCTION same(citext) RETURNS bool LANGUAGE sql IMMUTABLE AS $$SELECT $1 = 'a'$$;
   ${COLUMN} ALTER TABLE result ADD is_same bool GENERATED ALWAYS AS (same('A')) STORED`,
+);
+fails(
+  "a function needs a path, and citext is outside the database's path",
+  `CREATE EXTENSION citext SCHEMA a; ${constant("rate", 3)}` +
+    plpgsql("same", "rate() > 0 AND 'A'::a.citext = 'a'") + generatedBy("same"),
+);
+fails(
+  "a function needs a path, and another schema overloads its operator",
+  `CREATE FUNCTION a.zero(int, numeric) RETURNS int IMMUTABLE RETURN 0;
+  CREATE OPERATOR a.* (LEFTARG = int, RIGHTARG = numeric, FUNCTION = a.zero);
+  ${constant("rate", 3)} ${plpgsql("price", "rate() * 1.5")} ${generatedBy("price")}`,
 );
 fails(
   "the namesake is a view that is created after the rows",
