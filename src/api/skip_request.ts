@@ -26,7 +26,7 @@ export function endsWait(object: ExternalDatabase): boolean {
   return skipEntries(object).includes(object.metadata.uid);
 }
 
-/** Has the commands that set the annotation. No message has them, because a user must read the warnings first. */
+/** The guide to setting the annotation. Messages link to it instead of giving the command, so that users see its warnings. */
 export const SKIP_GUIDE = "docs/reference/databases.md#skipping-data";
 
 /** The last sentence for a resource that waits for a server or bucket that cannot be read. */

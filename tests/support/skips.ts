@@ -35,7 +35,7 @@ export async function followSkipAdvice(world: World, name = "orders"): Promise<v
   world.store.annotate(object.metadata, advisedSkip(object, world.message(name)));
 }
 
-/** Asserts that a message about an outage says who can end it, and only then links to the way that starts empty. */
+/** Asserts that a message about an outage mentions an administrator, ends with the link to "Skipping data", and has no command. */
 export function assertOffersNoSkipCommand(message: string): void {
   assertMatch(message, /administrator.*#skipping-data\.$/);
   assertNotMatch(message, /kubectl/);

@@ -45,7 +45,7 @@ const shape = z.object({
   notice: z.string().optional(),
   /** The connection limit of each user, as it was last applied. */
   connectionLimit: z.int().min(1).optional(),
-  /** The additional users that asked for their own limit at that time. */
+  /** The entries of `spec.users` that had their own `connectionLimit` when the limits were last applied. */
   shares: z.array(
     z.looseObject({
       name: z.string(),
@@ -138,7 +138,7 @@ export function configurationOf(
 export function knownUsersIn(
   record: LoginRecord & { readonly grantedUsers?: readonly string[] | undefined },
 ): string[] {
-  // An older record names its users in PostgreSQL's `grantedUsers`, or else in its slots.
+  // An older record lacks `knownUsers`, so fall back to `grantedUsers` (PostgreSQL only), and then to `users`.
   const recorded = record.knownUsers ?? record.grantedUsers?.map((label) => label.split("/")[0]) ??
     record.users?.map(({ user }) => user) ?? [];
   const enabled = enabledIn(record).map((n) => userAt(record, n).user);

@@ -61,7 +61,7 @@ export const ADD_SERVER_FIRST = "If its server still exists, ask an administrato
 const FLAW_GUIDE = "docs/reference/backups.md#if-the-newest-backup-has-a-problem";
 const OTHER_CLUSTER_GUIDE = "docs/reference/backups.md#if-another-cluster-may-have-newer-data";
 
-/** It gives no command, because listing a live cluster in `previousClusters` does harm. */
+/** This advice has no command, because adding a running cluster to `previousClusters` can take over its databases. */
 const ASK_ABOUT_CLUSTER =
   "Ask an administrator whether that cluster is lost, is in use or was only a test. " +
   `Each case is in ${OTHER_CLUSTER_GUIDE}.`;
@@ -209,7 +209,7 @@ export function listAdvice({ metadata: { name, namespace } }: ExternalDatabase):
   return `To list the restore points, run "kubectl edb status ${name} -n ${namespace}".`;
 }
 
-/** The command leads to the newest rows. */
+/** Says what is wrong with the newest backup, and gives the command for the newest data that may be usable. */
 function flawAdvice(
   object: ExternalDatabase,
   { name, flaw, points }: NewestData & { outcome: "flawed" },

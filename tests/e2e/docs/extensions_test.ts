@@ -96,7 +96,7 @@ Deno.test("the guides lead from the README's manifests to a restored database wi
   });
 
   await step("an administrator gives pgvector to a used, a blocked and a later database", async () => {
-    // The guide's own edit of the class's file replaces this list.
+    // Allow vector before the template exists, so that a new database is blocked. The guide later overwrites this patch.
     await administrator.run(
       "kubectl patch edbclass postgres --type=merge -p 'spec: {allowed: {extensions: [pg_trgm, vector]}}'",
     );

@@ -99,7 +99,7 @@ Deno.test("a team keeps its backups when it gets a new cluster or namespace", as
       "orders-connection",
       "database",
     )}'`;
-    // The data that the restore replaced would delay the drop.
+    // The operator does not drop a database while it keeps data for undoing a restore, so erase that data too.
     await ns.annotate("orders", ANNOTATION.eraseReplaced, (await ns.get("orders"))!.metadata.uid);
     await ns.patch("orders", { spec: { deletionPolicy: "Delete", recoveryWindow: "0s" } });
     await reader.run(`kubectl edb reconcile orders; kubectl delete namespace ${ns.name}`);

@@ -15,7 +15,7 @@ const conditions = (
 ) => [world.condition("orders", "Ready"), world.condition("orders", "Synced")];
 const logins = (rig: LoginsRig) => [...rig.passwords.keys()].filter((name) => name !== "primary").sort();
 
-/** Runs a test in which the class allows two users, and `orders` asks for a, b and c. */
+/** Runs a test in which the class allows two users, and the resource `orders` lists three: a, b and c. */
 function maxUsersTest(
   name: string,
   body: (rig: LoginsRig, world: World, allow: (maxUsers: number) => void) => Promise<void>,

@@ -59,7 +59,7 @@ const WORD = String.raw`(?:\w|[^[:ascii:]])+`;
 const firstWordOf = (name: string) => `substring(lower(${name}) FROM '${WORD}')`;
 const wordsOf = (code: string) => `array(SELECT (regexp_matches(lower(${code}), '${WORD}', 'g'))[1])`;
 
-/** Whether a function's text has a name of the database or of an extension, without a schema before it. */
+/** Whether a function's text names an object that is not built in, without giving its schema. */
 const HAS_BARE_NAME =
   `EXISTS (SELECT FROM regexp_matches(lower(prosrc), '(${WORD})(?:"?[.]"?${WORD})*', 'g') word
   WHERE word[1] = ANY(:'own_names'))`;

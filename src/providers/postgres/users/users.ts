@@ -359,7 +359,7 @@ export async function limitLogins(
     "SELECT rolname::text AS name, rolconnlimit AS limit FROM pg_roles WHERE rolname = ANY($1)",
     [existing],
   );
-  // Leave the other logins alone, because a change that is blocked ends the sessions of its logins.
+  // Alter only the logins whose limit changes. If a transaction blocks ALTER ROLE, `force` ends their sessions.
   const logins = allLogins(SLOTS).map((n) => ({
     name: usernameOf(found.row, n),
     limit: limitOf(record, n) ?? -1,
