@@ -1270,6 +1270,14 @@ spec:
                       description: ID that an imported database had before its first move or recovery.
                       type: string
                       maxLength: 253
+                    formerProviderIds:
+                      description: IDs that an imported database had between firstProviderId and providerId, oldest first.
+                      maxItems: 8
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 253
+                      x-kubernetes-list-type: atomic
                     repointingTo:
                       description: ID of the database that the resource is switching to after a change to spec.providerId.
                       type: string

@@ -1,10 +1,29 @@
 /**
  * Reads the IDs of databases on database servers, which have the form `SERVER/DATABASE`.
  *
+ * An ID says where a database is, and changes in a move. A {@linkcode FirstId} says which database it is.
+ *
  * @module
  */
 import { TAG } from "./constants.ts";
 import type { ExternalDatabase } from "./schema.ts";
+
+/**
+ * The identity of a database, which outlasts moves and recoveries. Compare two with {@linkcode isSameDatabase}.
+ *
+ * For an import, this is the ID that it had before it first changed servers. For a database that the operator
+ * created, any of its IDs will do, because the generated name in them is unique.
+ */
+export type FirstId = string & { readonly brand: "FirstId" };
+
+/** Where a database is, and the other IDs that it is known to have had. */
+export interface RecordedIds {
+  readonly providerId?: string | undefined;
+  readonly otherIds?: readonly string[] | undefined;
+}
+
+/** A generated name ends in a digest. Any two servers can have an import with the same name. */
+const GENERATED_NAME = /\/.*_[a-z2-7]{20}$/;
 
 /** Returns the identity of the server that holds a database, for a provider that reports `servers`. */
 export function serverOf(id: string): string {
@@ -21,37 +40,42 @@ export function idOnServer(id: string, server: string): string {
   return server + id.slice(serverOf(id).length);
 }
 
-/**
- * Returns the part of an ID that no move changes. Only a generated name, which ends in a digest, is unique without its
- * server. Any two servers can have a database with the same chosen name.
- */
-export function lastingId(id: string): string {
-  return /\/.*_[a-z2-7]{20}$/.test(id) ? idOnServer(id, "") : id;
-}
-
 /** Returns whether an ID is that of a database on a server, which the operator did not create. */
 export function isImportId(id: string): boolean {
-  return id !== serverOf(id) && lastingId(id) === id;
+  return id !== serverOf(id) && !GENERATED_NAME.test(id);
 }
 
-/** Returns whether two IDs are those of one database, before or after moves. */
-export function isSameDatabase(a: string | undefined, b: string | undefined): boolean {
-  return a !== undefined && b !== undefined && (a === b || lastingId(a) === lastingId(b));
+/**
+ * Reads an ID that was stored or typed as a first ID. If it may be a later ID of an import, use
+ * {@linkcode hasHadId} instead.
+ */
+export function asFirstId(id: string): FirstId {
+  return id as FirstId;
 }
 
-/** Returns the ID by which to compare a database with others. Unlike its own, that outlasts an import's change of server. */
+/** Returns the identity of a database, from its record or from a backup's manifest. */
 export function firstIdOf(
   { id, tags }: { readonly id: string; readonly tags: Readonly<Record<string, string>> },
-): string {
+): FirstId {
   const original = tags[TAG.original] ?? id;
   // `pg_upgrade` and `pg_dumpall` carry a record to a server with another identity.
   const wasCarriedOver = isImportId(id) && idOnServer(original, serverOf(id)) === id;
-  return tags[TAG.firstId] ?? (wasCarriedOver ? original : id);
+  return asFirstId(tags[TAG.firstId] ?? (wasCarriedOver ? original : id));
 }
 
-/** Like {@linkcode firstIdOf}, for the database that a resource records. */
-export function recordedFirstId({ status }: ExternalDatabase): string | undefined {
-  return status?.providerId && (status.internal?.firstProviderId ?? status.providerId);
+/** Returns the identity of the database that a resource records, if it records one. */
+export function recordedFirstId({ status }: ExternalDatabase): FirstId | undefined {
+  return status?.providerId ? asFirstId(status.internal?.firstProviderId ?? status.providerId) : undefined;
+}
+
+/** Returns a text that is equal for all first IDs of one database. The keys in the bucket are made from it. */
+export function lastingId(id: FirstId): string {
+  return GENERATED_NAME.test(id) ? idOnServer(id, "") : id;
+}
+
+/** Returns whether two identities are known, and are those of one database. */
+export function isSameDatabase(a: FirstId | undefined, b: FirstId | undefined): boolean {
+  return a !== undefined && b !== undefined && (a === b || lastingId(a) === lastingId(b));
 }
 
 /** Returns whether a resource records this database, on whichever server. */
@@ -60,4 +84,24 @@ export function recordsDatabase(
   database: Parameters<typeof firstIdOf>[0],
 ): boolean {
   return isSameDatabase(recordedFirstId(object), firstIdOf(database));
+}
+
+/** Returns the IDs that a resource's status has for its database. */
+export function recordedIds({ status }: ExternalDatabase): RecordedIds {
+  const { firstProviderId, formerProviderIds = [] } = status?.internal ?? {};
+  const otherIds = firstProviderId === undefined ? undefined : [firstProviderId, ...formerProviderIds];
+  return { providerId: status?.providerId, otherIds };
+}
+
+/**
+ * Returns whether an ID that a user typed, or that was stored earlier, is among a database's recorded IDs.
+ * An ID with a generated name matches on any server.
+ *
+ * Another import can reuse an ID that a move has freed. A match with one of the `otherIds` is therefore
+ * not enough to grant access or to permit a purge.
+ */
+export function hasHadId({ providerId, otherIds = [] }: RecordedIds, id: string | undefined): boolean {
+  if (id === undefined) return false;
+  if (id === providerId || otherIds.includes(id)) return true;
+  return providerId !== undefined && GENERATED_NAME.test(id) && idOnServer(providerId, serverOf(id)) === id;
 }

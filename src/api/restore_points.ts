@@ -7,7 +7,7 @@
 import { copyRequestOf } from "./copy_request.ts";
 import { placeOfPoint } from "./listed_points.ts";
 import type { ListedPoint } from "./point_schema.ts";
-import { isSameDatabase, recordedFirstId } from "./provider_id.ts";
+import { asFirstId, hasHadId, isSameDatabase, recordedFirstId, recordedIds } from "./provider_id.ts";
 import type { ExternalDatabase } from "./schema.ts";
 import type { IntentOf, TransferIntent } from "./transfer_request.ts";
 
@@ -31,18 +31,26 @@ export function restorePointsOf(
   object: ExternalDatabase,
   resources: readonly ExternalDatabase[],
 ): RestorePoint[] {
-  const firstId = recordedFirstId(object);
+  const hasDatabase = object.status?.providerId !== undefined;
   const listed = (object.status?.restorePoints ?? []).map((point): RestorePoint => ({
     ...point,
     ...(point.kind === "Backup" &&
-      { isOfEarlierDatabase: firstId !== undefined && !isSameDatabase(point.providerId, firstId) }),
+      { isOfEarlierDatabase: hasDatabase && !isOfCurrentDatabase(point, object) }),
     intent: placeOfPoint(point) === "replaced"
       ? { kind: "Undo", point: point.name }
       : { kind: "Restore", point: point.name },
   }));
-  const points = [...resources.filter((each) => isCopyOf(each, object)).map(asRestorePoint), ...listed];
+  const copies = resources.filter((each) =>
+    isCopyOf(each, object) && !hasOtherSource(each, object, resources)
+  );
+  const points = [...copies.map(asRestorePoint), ...listed];
   // The status has whole seconds, and lists the oldest first.
   return points.reverse().sort((a, b) => Date.parse(b.dataTime) - Date.parse(a.dataTime));
+}
+
+/** Returns whether a backup is of the database that the resource has now. A backup's `providerId` is a first ID. */
+export function isOfCurrentDatabase({ providerId = "" }: ListedPoint, object: ExternalDatabase): boolean {
+  return isSameDatabase(asFirstId(providerId), recordedFirstId(object));
 }
 
 /**
@@ -67,15 +75,27 @@ export function asRestorePoint(copy: ExternalDatabase): RestorePoint {
 }
 
 /** Returns whether `copy` was made from the resource's name or, before a rename, from its database. */
-export function isCopyOf(copy: ExternalDatabase, { metadata, status }: ExternalDatabase): boolean {
+export function isCopyOf(copy: ExternalDatabase, object: ExternalDatabase): boolean {
+  const { metadata, status } = object;
   const { namespace, uid } = copy.metadata;
   const source = copy.spec.restoreFrom?.database;
   if (source === undefined || uid === metadata.uid) return false;
   if (namespace !== metadata.namespace || (source.namespace ?? namespace) !== namespace) return false;
   const sourceId = copy.status?.internal?.copySource?.providerId;
-  return source.name === metadata.name ||
-    [status?.providerId, status?.lostProviderId, status?.internal?.firstProviderId]
-      .some((id) => isSameDatabase(id, sourceId));
+  return source.name === metadata.name || hasHadId(recordedIds(object), sourceId) ||
+    hasHadId({ providerId: status?.lostProviderId }, sourceId);
+}
+
+/** Returns whether a copy is from another resource's database. Two imports can have had the same ID. */
+function hasOtherSource(
+  copy: ExternalDatabase,
+  object: ExternalDatabase,
+  resources: readonly ExternalDatabase[],
+): boolean {
+  const { uid, providerId } = copy.status?.internal?.copySource ?? {};
+  const source = resources.find(({ metadata }) => metadata.uid === uid);
+  if (source === undefined || uid === object.metadata.uid) return false;
+  return source.status?.providerId !== object.status?.providerId && hasHadId(recordedIds(source), providerId);
 }
 
 /** Returns the time that a copy's data is from or, until that is known, when the copy was requested. */

@@ -11,7 +11,7 @@
  * @module
  */
 import { BACKUP_ID } from "../api/backups.ts";
-import { lastingId } from "../api/provider_id.ts";
+import { type FirstId, lastingId } from "../api/provider_id.ts";
 import type { ObjectKey } from "../api/schema.ts";
 import { checksum } from "../util/checksum.ts";
 
@@ -39,17 +39,14 @@ export function isClusterFolder(id: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(id);
 }
 
-/**
- * Returns the path segment that distinguishes databases with the same resource name. Pass the result of
- * `firstIdOf`, so that the key stays the same after a move or a recovery.
- */
-export function databaseKeyOf(providerId: string): string {
-  return checksum(lastingId(providerId)).slice(0, 20);
+/** Returns the path segment that distinguishes databases with the same resource name. No move or recovery changes it. */
+export function databaseKeyOf(id: FirstId): string {
+  return checksum(lastingId(id)).slice(0, 20);
 }
 
 /** Returns the folder that has a database's backups from the time when its resource had this name. */
-export function seriesOf(cluster: string, key: ObjectKey, providerId: string): string {
-  return seriesIn(cluster, { ...key, databaseKey: databaseKeyOf(providerId) });
+export function seriesOf(cluster: string, key: ObjectKey, id: FirstId): string {
+  return seriesIn(cluster, { ...key, databaseKey: databaseKeyOf(id) });
 }
 
 /** Returns the path that a series has in a cluster's folder. */

@@ -5,7 +5,7 @@
  */
 import type { ConnectionLimits } from "../api/connections.ts";
 import { TAG } from "../api/constants.ts";
-import { firstIdOf, isImportId, isSameDatabase } from "../api/provider_id.ts";
+import { firstIdOf, hasHadId, isImportId, type RecordedIds } from "../api/provider_id.ts";
 import type { DatabaseAccess } from "./access.ts";
 import type { CompletedMove, TransferOutcome } from "./capabilities/transfers.ts";
 
@@ -224,14 +224,24 @@ export function lastRecovery(database: Database | undefined): CompletedMove | un
   return database?.transfers?.completedMoves?.findLast(({ isRecovery }) => isRecovery);
 }
 
-/** Returns whether a recovery, or the move of an import, has put the database in the place of the one with this ID. */
+/** Returns the IDs that moves and recoveries have brought a database from, oldest first. */
+export function movedFrom({ transfers }: Pick<Database, "transfers">): string[] {
+  return transfers?.completedMoves?.map(({ from }) => from) ?? [];
+}
+
+/** Returns the IDs that a database's record has for it. */
+export function idsOf(database: Pick<Database, "id" | "tags" | "transfers">): RecordedIds {
+  return { providerId: database.id, otherIds: [firstIdOf(database), ...movedFrom(database)] };
+}
+
+/**
+ * Returns whether a recovery, or the move of an import, has put the database in the place of the one with this ID.
+ * Unlike {@linkcode hasHadId}, this rejects the current ID, and the old ID of a created database that has only moved.
+ */
 export function hasFormerId(database: Database | undefined, id: string | undefined): boolean {
   if (database === undefined || id === database.id) return false;
-  if (TAG.firstId in database.tags) {
-    const moves = database.transfers?.completedMoves ?? [];
-    return id === firstIdOf(database) || moves.some(({ from }) => from === id);
-  }
-  return lastRecovery(database) !== undefined && isSameDatabase(database.id, id);
+  if (TAG.firstId in database.tags) return hasHadId(idsOf(database), id);
+  return lastRecovery(database) !== undefined && hasHadId({ providerId: database.id }, id);
 }
 
 /** The values, besides the engine, version and size, that are compared with the spec and the class. */

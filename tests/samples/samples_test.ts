@@ -12,7 +12,7 @@ import { classStatusSchema } from "../../src/api/class_schema.ts";
 import { checkClass } from "../../src/api/class_validate.ts";
 import { ANNOTATION, CLASS_FINALIZER, FINALIZER, PINNED_CLASS, TAG } from "../../src/api/constants.ts";
 import { backupIdOf } from "../../src/api/point_names.ts";
-import { firstIdOf, serverOf } from "../../src/api/provider_id.ts";
+import { asFirstId, firstIdOf, serverOf } from "../../src/api/provider_id.ts";
 import { statusSchema } from "../../src/api/schema.ts";
 import { isOpen, requestIdOf } from "../../src/api/transfer.ts";
 import { parseTransferRequest } from "../../src/api/transfer_request.ts";
@@ -109,7 +109,7 @@ onEachSample("each backup in a status is found, with the result of its trial", a
     .filter(({ kind }) => kind === "Backup");
   assert(points.some(({ verifiedAt }) => verifiedAt));
   for (const { name, providerId, verifiedAt } of points) {
-    const backup = catalog.ofDatabase(databaseKeyOf(providerId!)).flatMap(({ backups }) => backups)
+    const backup = catalog.ofDatabase(databaseKeyOf(asFirstId(providerId!))).flatMap(({ backups }) => backups)
       .find(({ id }) => id === backupIdOf(name));
     assertExists(backup, name);
     assertEquals(isVerified(backup), verifiedAt !== undefined, name);

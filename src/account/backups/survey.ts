@@ -6,10 +6,10 @@
 import { type ClassBackupsStatus, MAX_PATHS } from "../../api/backup_schema.ts";
 import type { BackupSettings } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
-import { firstIdOf, recordedFirstId, serverOf } from "../../api/provider_id.ts";
+import { firstIdOf, serverOf } from "../../api/provider_id.ts";
 import { type ExternalDatabase, keyText } from "../../api/schema.ts";
 import type { Catalog } from "../../backups/catalog.ts";
-import { databaseKeyOf, END_MARKER, FILES, placeOf, timeInBackupId } from "../../backups/layout.ts";
+import { END_MARKER, FILES, placeOf, timeInBackupId } from "../../backups/layout.ts";
 import {
   isTrusted,
   isUnended,
@@ -23,6 +23,7 @@ import { oneLine } from "../../resource/conditions/condition.ts";
 import { pointsIn, restoreTimeIn, unlistedIn } from "../../resource/model/evidence.ts";
 import { predates, reportsLostDatabases } from "../../resource/model/lost_databases.ts";
 import { choosePoint, verdictOf } from "../../resource/model/point_choice.ts";
+import { ownKeyOf } from "../../resource/queries/backups.ts";
 import { rfc3339 } from "../../util/clock.ts";
 import { sentence } from "../../util/text.ts";
 import { type Concerns, hasLaterTimeline, isStillWriting } from "./cluster_warnings.ts";
@@ -49,7 +50,7 @@ export function survey(
 ): Survey {
   const { scope, inventory, resources, clock } = options;
   const live = liveDatabases(inventory);
-  const recorded = new Set([...resources.all()].map((each) => databaseKeyOf(recordedFirstId(each) ?? "")));
+  const recorded = new Set([...resources.all()].map((object) => ownKeyOf({ object })));
   const names = new Set([...resources.all()].map(({ metadata }) => keyText(metadata)));
   const missed = missedSeries(options, catalog);
   const absent = catalog.all.filter((each) =>
@@ -135,7 +136,7 @@ function concernsOf(
   const [writing, later]: [string[], string[]] = [[], []];
   for (const object of resources.own()) {
     const own = parseTimeline(object.status?.internal?.timeline);
-    for (const series of catalog.ofDatabase(databaseKeyOf(recordedFirstId(object) ?? ""))) {
+    for (const series of catalog.ofDatabase(ownKeyOf({ object }) ?? "")) {
       if (isStillWriting(series, own, since) && require([series])) writing.push(series.cluster);
       if (!isTrusted(series) && require([series]) && hasLaterTimeline(series, own)) {
         later.push(series.cluster);

@@ -6,7 +6,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { firstIdOf } from "../../api/provider_id.ts";
+import { type FirstId, firstIdOf } from "../../api/provider_id.ts";
 import { keyText, type ObjectKey, type ObjectMeta } from "../../api/schema.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
 import { isLiveSide } from "../../providers/database.ts";
@@ -94,7 +94,7 @@ export class Inventory {
   }
 
   /** Returns the databases that have had a transfer, and that are the database with this first ID before or after a move. */
-  sidesOf(id: string): Database[] {
+  sidesOf(id: FirstId): Database[] {
     return (this.#byKey.get(databaseKeyOf(id)) ?? []).flatMap(({ database }) =>
       database?.transfers ? database : []
     );

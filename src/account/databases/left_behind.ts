@@ -5,9 +5,9 @@
  */
 import { TAG } from "../../api/constants.ts";
 import { pointsByPlace } from "../../api/listed_points.ts";
-import { firstIdOf } from "../../api/provider_id.ts";
+import { asFirstId, type FirstId, firstIdOf, isSameDatabase } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { type CompletedMove, type Database, isLeftBehind, isSameDatabase } from "../../providers/provider.ts";
+import { type CompletedMove, type Database, isLeftBehind } from "../../providers/provider.ts";
 import { hasTakenPlaceOf } from "../../resource/model/skips.ts";
 import type { Inventory } from "./inventory.ts";
 import type { ClassScope } from "../scope.ts";
@@ -15,8 +15,7 @@ import type { ClassScope } from "../scope.ts";
 /** The owner of restore points: a database, which may be missing, and its current or last resource. */
 export interface PointHolder {
   readonly id: string;
-  /** See {@linkcode firstIdOf}. */
-  readonly firstId: string;
+  readonly firstId: FirstId;
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
@@ -30,7 +29,7 @@ export function resourceAsHolder(
 ): PointHolder | undefined {
   const id = status?.providerId ?? status?.lostProviderId;
   if (id === undefined) return undefined;
-  const firstId = status?.internal?.firstProviderId ?? id;
+  const firstId = asFirstId(status?.internal?.firstProviderId ?? id);
   return {
     id,
     firstId,

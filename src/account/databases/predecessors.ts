@@ -4,9 +4,9 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { recordsDatabase } from "../../api/provider_id.ts";
+import { hasHadId, recordsDatabase } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { type Database, isLeftBehind, isSameDatabase, movedTo, serverOf } from "../../providers/provider.ts";
+import { type Database, isLeftBehind, movedTo, serverOf } from "../../providers/provider.ts";
 import { isReleased, isSuperseded } from "../../resource/model/database.ts";
 import { hasSameName } from "../../resource/model/predecessors.ts";
 import { specOf } from "../../resource/model/spec.ts";
@@ -88,9 +88,8 @@ function standsForSuccessor(
   accounts: readonly ProviderAccount[],
 ): boolean {
   // The resource that had the successor reports it as missing instead.
-  if (recordsDatabase(object, old) || isSameDatabase(object.status?.lostProviderId, movedTo(old))) {
-    return false;
-  }
+  const lost = { providerId: object.status?.lostProviderId };
+  if (recordsDatabase(object, old) || hasHadId(lost, movedTo(old))) return false;
   return accounts.every((account) => {
     const successor = successorOf(account.inventory, old);
     if (successor === undefined) return lastLeftBehind(account.inventory, old) === old;

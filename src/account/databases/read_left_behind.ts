@@ -5,7 +5,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { type Database, isLeftBehind, ProviderError } from "../../providers/provider.ts";
+import { type Database, isLeftBehind, movedFrom, ProviderError } from "../../providers/provider.ts";
 import { serverView } from "../../resource/queries/servers.ts";
 import { isGone, type View } from "../../resource/view.ts";
 import type { MutationCall, ProviderClient } from "../calls/client.ts";
@@ -32,7 +32,7 @@ export async function readLeftBehind(
   { priority, context }: ReadCall,
 ): Promise<Database[]> {
   const found = new Map<string, Database>();
-  for (const { from } of database.transfers?.completedMoves ?? []) {
+  for (const from of movedFrom(database)) {
     if (from === database.id || !needsRead(account, from)) continue;
     try {
       const { value: old } = await account.client.get(from, priority, context);

@@ -3,10 +3,10 @@
  *
  * @module
  */
+import { hasHadId } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
 import { hasFormerId } from "../../providers/database.ts";
-import { isSameDatabase } from "../../providers/provider.ts";
 import type { Context } from "../../resource/context.ts";
 import { bindingOf, pendingSecretName, secretName, usersOf } from "../../resource/model/users.ts";
 import { needsSecret, watchedSecrets } from "../../resource/queries/connection_secret.ts";
@@ -133,7 +133,8 @@ export async function releaseSecrets(
     for (const secret of secrets) {
       const { providerId: noted = id, password } = credentialsOf(secret);
       // Just after a move, the Secret still has the database's old ID.
-      const providerId = isSameDatabase(noted, id) || hasFormerId(presentDatabase(ctx), noted) ? id : noted;
+      const isForDatabase = hasHadId({ providerId: id }, noted) || hasFormerId(presentDatabase(ctx), noted);
+      const providerId = isForDatabase ? id : noted;
       // Keep a pending password with a database that is kept, because it may be the one that works.
       const obsolete = isPending(secret)
         ? isDeletion(cause) || published.includes(password?.revision)

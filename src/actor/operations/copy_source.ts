@@ -7,13 +7,13 @@ import type { ProviderClient } from "../../account/calls/client.ts";
 import { TAG } from "../../api/constants.ts";
 import { pointsByPlace } from "../../api/listed_points.ts";
 import { backupIdOf } from "../../api/point_names.ts";
-import { recordedFirstId } from "../../api/provider_id.ts";
+import { hasHadId, recordedIds } from "../../api/provider_id.ts";
 import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema.ts";
 import type { TransferSource } from "../../api/transfer.ts";
 import type { Backup } from "../../backups/manifest.ts";
 import type { Jobs } from "../../kube/jobs_port.ts";
 import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
-import { type Database, isSameDatabase, ProviderError, type Snapshot } from "../../providers/provider.ts";
+import { type Database, ProviderError, type Snapshot } from "../../providers/provider.ts";
 import { UNRESOLVED_CLASS } from "../../resource/model/class.ts";
 import { mayCopy } from "../../resource/model/access.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
@@ -61,7 +61,7 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const isAuthorized = () => mayCopy(object, namespace.labels, key, account?.spec());
   requirePermitted(object, key, source, isAuthorized);
   const record = { ...recordOf(source), ...(point && keptDataOf(run, source, point)) };
-  requireSameSource(object, record, recordedFirstId(source));
+  requireSameSource(object, record, recordedIds(source).otherIds);
   return { ...await readSourceDatabase(run, record), isAuthorized, record };
 }
 
@@ -154,11 +154,11 @@ function requirePermitted(
 function requireSameSource(
   object: ExternalDatabase,
   { name, uid, providerId }: CopySource["record"],
-  firstId?: string,
+  otherIds?: readonly string[],
 ): void {
   const earlier = object.status?.internal?.copySource;
   const isRecorded = earlier?.name === name || (earlier && object.status?.providerId !== undefined);
-  const isSame = [providerId, firstId].some((id) => isSameDatabase(earlier?.providerId, id));
+  const isSame = hasHadId({ providerId, otherIds }, earlier?.providerId);
   if (isRecorded && (earlier.uid !== uid || !isSame)) {
     throw notAllowed(
       `The copy began with database ${quote(earlier.providerId)} of ${earlier.name}, which is no longer ` +

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { lastingId } from "../../api/provider_id.ts";
+import { hasHadId } from "../../api/provider_id.ts";
 import { needsUserAction, primaryCondition } from "../../resource/conditions/attention.ts";
 
 /** The cause that a condition gives. */
@@ -45,6 +45,8 @@ export interface FleetRow {
   readonly message: string;
   readonly endpoint?: string | undefined;
   readonly providerId?: string | undefined;
+  /** The earlier IDs of an import that has changed servers. */
+  readonly otherIds?: readonly string[] | undefined;
   /** The database that this one is a copy of. */
   readonly source?: CopySource | undefined;
   /** Whether the dashboard's list shows this copy under its source. */
@@ -63,9 +65,13 @@ export interface CopySource {
   readonly providerId: string;
 }
 
-/** Returns a key that is equal for a copy's source and for the row of that source, also after a move or a rename. */
-export function sourceKey({ namespace, providerId = "" }: CopySource | FleetRow): string {
-  return `${namespace}/${lastingId(providerId)}`;
+/** Returns the row of a copy's source, also after a move or a rename. */
+export function findSource(source: CopySource, rows: readonly FleetRow[]): FleetRow | undefined {
+  const matches = rows.filter((row) =>
+    row.namespace === source.namespace && hasHadId(row, source.providerId)
+  );
+  // Two imports can have had the same ID.
+  return matches.find(({ name }) => name === source.name) ?? matches[0];
 }
 
 /** A database whose resource no longer exists. */

@@ -8,7 +8,7 @@
 import type { ClassServer, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { API_VERSION, KIND, OWN_FIELD_MANAGER } from "../../api/constants.ts";
 import { majorVersionParts } from "../../api/engines.ts";
-import { databaseNameIn, lastingId, serverOf } from "../../api/provider_id.ts";
+import { databaseNameIn, isImportId, serverOf } from "../../api/provider_id.ts";
 import { escapeUnsafe, shellWord } from "../../util/text.ts";
 import type { Invocation } from "../invocation.ts";
 import { mysqlImportSql, postgresImportSql } from "./import_sql.ts";
@@ -34,7 +34,7 @@ export async function importDatabase(invocation: Invocation): Promise<void> {
       `-- The class reports no server, so write the manifest yourself, with ${target} as spec.providerId.`,
     );
   } else {
-    const isCreatedByOperator = lastingId(target) !== target;
+    const isCreatedByOperator = ID.test(target) && !isImportId(target);
     if (!isCreatedByOperator) await tellSql(invocation, databaseClass, server, name);
     manifestOf(databaseClass, server, { namespace, name, target }).split("\n").forEach((line) => print(line));
   }

@@ -62,7 +62,7 @@ export interface ServerLoad extends Pick<ServerStatus, "address"> {
   readonly sessions: readonly SessionCount[];
 }
 
-export { idOnServer, isSameDatabase, serverOf } from "../../api/provider_id.ts";
+export { idOnServer, serverOf } from "../../api/provider_id.ts";
 
 /** Lets the caller of a create take part in choosing its server. */
 export interface Placement {

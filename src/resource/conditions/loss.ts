@@ -10,7 +10,7 @@ import { isTrusted } from "../../backups/series.ts";
 import { quote } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import type { LostDatabase } from "../model/lost_databases.ts";
-import { isNamed } from "../model/skips.ts";
+import { isNamedAmong } from "../model/skips.ts";
 import { choiceOf, situationOf } from "../queries/choice.ts";
 import { lostBackups } from "../queries/loss.ts";
 import { type ConditionValue, no, transient, unknown } from "./condition.ts";
@@ -48,7 +48,8 @@ export function backupsExist(ctx: Context): ConditionValue | undefined {
  * manifest, a rebuilt production cluster then skips its own database.
  */
 function skippedBackups(ctx: Context): string | undefined {
-  const skipped = situationOf(ctx).lost.find((each) => isNamed(ctx.object, each));
+  const situation = situationOf(ctx);
+  const skipped = situation.lost.find((each) => isNamedAmong(ctx.object, each, situation));
   if (skipped === undefined) return undefined;
   const cluster = quote(skipped.series[0]!.cluster);
   return `The annotation ${ANNOTATION.skipDatabase} skips another database with this name, from cluster ${cluster}. ` +

@@ -10,8 +10,9 @@ import { isLeftBehind } from "../../providers/provider.ts";
 import { quote, quoteAll } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import { type LostDatabase, predates } from "../model/lost_databases.ts";
-import { isNamed, type Skippable } from "../model/skips.ts";
+import { isNamedAmong, type Skippable } from "../model/skips.ts";
 import { backupsOf } from "../queries/backups.ts";
+import { situationOf } from "../queries/choice.ts";
 import { presentDatabase } from "../queries/observation.ts";
 import { newestDataOf } from "../queries/recovery_point.ts";
 import { lateLostDatabases, latePredecessors } from "../queries/skips.ts";
@@ -87,7 +88,7 @@ function undecided(cause: string, earlier: readonly Skippable[]): ConditionValue
 function skipsOwnDatabase(ctx: Context): ConditionValue | undefined {
   const { object } = ctx;
   const database = presentDatabase(ctx);
-  if (database === undefined || !isNamed(object, database)) return undefined;
+  if (database === undefined || !isNamedAmong(object, database, situationOf(ctx))) return undefined;
   const proviso = object.spec.providerId === undefined ? "" : " without spec.providerId";
   return no(
     "InvalidSpec",

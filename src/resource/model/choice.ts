@@ -26,7 +26,7 @@ import type { LostDatabase } from "./lost_databases.ts";
 import { isOriginal } from "./ownership.ts";
 import { belongsTo, type Candidate, hasSameName, isRequested, sharedSecret } from "./predecessors.ts";
 import { incarnationOf } from "./resource.ts";
-import { hasSkipped, isNamed, type Skippable, skips } from "./skips.ts";
+import { hasSkipped, isCurrentOrFirstId, isNamedAmong, type Skippable, skips } from "./skips.ts";
 import { desiredSpec, requestedId, specOf, specProblem } from "./spec.ts";
 import type { Tenant } from "./tenancy.ts";
 import { matchVersion } from "./versions.ts";
@@ -162,15 +162,15 @@ function expectedLost(situation: Situation): LostDatabase[] {
     if (each.newest === undefined) return !endsWait(object) && !isSkipped(each, situation); // It cannot be read.
     if (requested === undefined) return !isSkipped(each, situation);
     // An ID in the spec is the way back after a skip. A mere name can also mean a database on another server.
-    if (each.id === requested || isSameDatabase(firstIdOf(each), requested)) return true;
-    return databaseNameIn(each.id) === requested && !isNamed(object, each);
+    if (isCurrentOrFirstId(requested, each)) return true;
+    return databaseNameIn(each.id) === requested && !isNamedAmong(object, each, situation);
   });
 }
 
 /** Returns whether this resource skips a database, or an earlier one with the same tenant and name did. */
 export function isSkipped(database: Skippable | LostDatabase, situation: Situation): boolean {
   const { object, tenant, predecessors, lost, class: { recovery } } = situation;
-  if (skips(object, database)) return true;
+  if (skips(object, database) || isNamedAmong(object, database, situation)) return true;
   if ("series" in database && isSkippedInBucket(database, situation)) return true;
   // An earlier resource recorded its skips in a tag of the database that it got instead. Those skips apply
   // until that database is purged.

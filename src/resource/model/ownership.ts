@@ -7,10 +7,10 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { isImportId } from "../../api/provider_id.ts";
+import { hasHadId, isImportId } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { hasFormerId } from "../../providers/database.ts";
-import { type Database, isSameDatabase } from "../../providers/provider.ts";
+import { type Database } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
 import { isRenamed, isRetained } from "./database.ts";
 import { hasFinalizer, incarnationOf } from "./resource.ts";
@@ -109,7 +109,7 @@ export function ownedAmong(
 export function clonesOf(id: string, tagged: readonly Database[]): readonly string[] {
   return tagged
     .filter((d) => d.id !== id && d.state !== "Deleting" && !(isRetained(d) && isOriginal(d)))
-    .filter((d) => d.copy === undefined || !isSameDatabase(d.id, id))
+    .filter((d) => d.copy === undefined || !hasHadId({ providerId: id }, d.id))
     .filter((d) => !d.copy?.move?.isRecovery && d.copy?.move?.from !== id)
     // A poll can read the old server before a move's switch, and the new one after it.
     .filter((d) => d.transfers?.move?.to !== id)

@@ -9,21 +9,64 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { firstIdOf } from "../../api/provider_id.ts";
+import { asFirstId, firstIdOf, hasHadId, isImportId, type RecordedIds } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { skipEntries } from "../../api/skip_request.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
-import type { Database } from "../../providers/provider.ts";
+import type { SeriesContents } from "../../backups/series.ts";
+import { type Database, idsOf, movedTo } from "../../providers/provider.ts";
 import { CHECKSUMS_PER_TAG, shortChecksum } from "../../util/checksum.ts";
 
 /** A database on a server, or one that is known from its backups and then has its key in the bucket. */
-export type Skippable = Pick<Database, "id" | "tags"> & { readonly databaseKey?: string };
+export type Skippable = Pick<Database, "id" | "tags" | "transfers"> & { readonly databaseKey?: string };
 
-/** Returns whether the annotation has the database's ID, as it is now or was before a move. A name never counts. */
+/** The databases that earlier resources have left on the servers, and those that only the bucket has. */
+interface EarlierDatabases {
+  readonly predecessors: readonly (Skippable & { readonly database?: Database | undefined })[];
+  readonly lost: readonly { readonly series: readonly SeriesContents[] }[];
+}
+
+/** Returns whether `id` is where the database is, or is its first ID. This also works if its backups cannot be read. */
+export function isCurrentOrFirstId(id: string, database: Skippable): boolean {
+  return id === database.id || databaseKeyOf(asFirstId(id)) === keyOf(database);
+}
+
+/** Returns whether the annotation has the database's current ID, first ID or key in the bucket. A name never counts. */
 export function isNamed(object: ExternalDatabase, database: Skippable): boolean {
   return skipEntries(object).some((entry) =>
-    entry === database.id || [entry, databaseKeyOf(entry)].includes(keyOf(database))
+    entry === keyOf(database) || isCurrentOrFirstId(entry, database)
   );
+}
+
+/**
+ * Like {@linkcode isNamed}, but accepts any ID that an import has had. Another import can reuse an ID, so such an
+ * ID counts only if no other of the `earlier` databases has had it too.
+ */
+export function isNamedAmong(
+  object: ExternalDatabase,
+  database: Skippable,
+  earlier: EarlierDatabases,
+): boolean {
+  if (isNamed(object, database)) return true;
+  const entries = skipEntries(object);
+  if (entries.length === 0 || !isImportId(database.id)) return false;
+  const known = [{ key: keyOf(database), ids: idsOf(database) }, ...idsByKey(earlier)];
+  return entries.some((entry) => {
+    const matches = known.filter(({ ids }) => hasHadId(ids, entry));
+    return matches.length > 0 && matches.every(({ key }) => key === keyOf(database));
+  });
+}
+
+/** Returns the IDs in each record and each backup. Those of one database have the same key. */
+function idsByKey({ predecessors, lost }: EarlierDatabases): { key: string; ids: RecordedIds }[] {
+  const inRecords = predecessors.flatMap((each) => [
+    { key: keyOf(each), ids: idsOf(each.database ?? each) },
+    // A database that a move left behind also knows where the data went.
+    { key: keyOf(each), ids: { providerId: movedTo(each.database ?? {}) } },
+  ]);
+  const backups = lost.flatMap(({ series }) => series).flatMap(({ backups }) => backups);
+  const inBackups = backups.map(({ databaseKey, database }) => ({ key: databaseKey, ids: idsOf(database) }));
+  return [...inRecords, ...inBackups];
 }
 
 /** Returns whether the resource skips the database, by its annotation or by the record in its status. */

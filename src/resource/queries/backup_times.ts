@@ -4,7 +4,7 @@
  * @module
  */
 import { pointsByPlace } from "../../api/listed_points.ts";
-import { isSameDatabase, recordedFirstId } from "../../api/provider_id.ts";
+import { isOfCurrentDatabase } from "../../api/restore_points.ts";
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
 import type { Context } from "../context.ts";
 import { hasPassed } from "../model/backups.ts";
@@ -60,7 +60,7 @@ export function lastBackupIn(
 
 /** Returns the current database's backups, oldest first. */
 function listedBackups({ object, view }: Pick<Context, "object" | "view">) {
-  return pointsByPlace(object.status).backups.filter(({ providerId, dataTime, otherTimeline }) =>
-    !otherTimeline && isSameDatabase(providerId, recordedFirstId(object)) && hasPassed(dataTime, view.wallNow)
+  return pointsByPlace(object.status).backups.filter((backup) =>
+    !backup.otherTimeline && isOfCurrentDatabase(backup, object) && hasPassed(backup.dataTime, view.wallNow)
   );
 }

@@ -7,7 +7,7 @@ import { BACKUP_PREFIX, MAX_LISTED_BACKUPS, type TrialKind } from "../../api/bac
 import { TAG } from "../../api/constants.ts";
 import { pointsByPlace } from "../../api/listed_points.ts";
 import type { ListedPoint } from "../../api/point_schema.ts";
-import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
+import { firstIdOf, isSameDatabase, recordedFirstId } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
 import {
@@ -27,7 +27,6 @@ import {
   type Timeline,
   timelineOf,
 } from "../../backups/timeline.ts";
-import { isSameDatabase } from "../../providers/provider.ts";
 import { NEVER, rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import {
@@ -86,7 +85,7 @@ export function backupsOf(ctx: Context, series = ctx.view.backups?.series): Back
 }
 
 /** Returns the key in the bucket of the resource's database, if it has one. */
-export function ownKeyOf({ object }: Context): string | undefined {
+export function ownKeyOf({ object }: Pick<Context, "object">): string | undefined {
   const firstId = recordedFirstId(object);
   return firstId === undefined ? undefined : databaseKeyOf(firstId);
 }
@@ -221,7 +220,7 @@ function outlooksOf(ctx: Context, backups: readonly Backup[]): Map<Backup, Outlo
   const { object, view } = ctx;
   if (view.backups === undefined) return new Map();
   const { series = [], settings } = view.backups;
-  const ownKey = databaseKeyOf(recordedFirstId(object) ?? "");
+  const ownKey = ownKeyOf(ctx);
   return new Map([...Map.groupBy(backups, ({ databaseKey }) => databaseKey)].flatMap(([key, group]) => {
     const ended = series.filter(({ databaseKey, ended }) => databaseKey === key && ended !== undefined);
     const retention = {
@@ -245,6 +244,6 @@ function outlooksOf(ctx: Context, backups: readonly Backup[]): Map<Backup, Outlo
 export function awaitsEndMarker({ object, view: { backups } }: Context): boolean {
   if (backups === undefined) return false;
   if (backups.series === undefined) return true;
-  const ownKey = databaseKeyOf(recordedFirstId(object) ?? "");
+  const ownKey = ownKeyOf({ object });
   return backups.problem !== undefined && backups.series.some(({ databaseKey }) => databaseKey === ownKey);
 }

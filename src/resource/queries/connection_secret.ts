@@ -5,9 +5,10 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import { hasHadId } from "../../api/provider_id.ts";
 import type { Binding } from "../../api/schema.ts";
 import { hasFormerId } from "../../providers/database.ts";
-import { type Database, type EnabledLogin, isSameDatabase, isSameLogin } from "../../providers/provider.ts";
+import { type Database, type EnabledLogin, isSameLogin } from "../../providers/provider.ts";
 import { NEVER, NOW } from "../../util/clock.ts";
 import { storedCondition } from "../conditions/condition.ts";
 import type { Context, SecretReader } from "../context.ts";
@@ -123,7 +124,7 @@ function isForDatabase(ctx: Context, secret: OwnSecret): boolean {
  */
 export function isReusable(ctx: Context, secret: OwnSecret, own = true): boolean {
   if (secret.access !== grantedAccess(ctx.object, ctx.secret.user)) return false;
-  if (own && isSameDatabase(secret.providerId, ctx.object.status?.providerId)) return true;
+  if (own && hasHadId({ providerId: ctx.object.status?.providerId }, secret.providerId)) return true;
   if (hasFormerId(presentDatabase(ctx), secret.providerId)) return true;
   return isForDatabase(ctx, secret) ||
     (own && (!ctx.object.status?.adopted || secret.providerId === undefined));

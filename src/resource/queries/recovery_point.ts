@@ -4,7 +4,14 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { firstIdOf } from "../../api/provider_id.ts";
+import {
+  asFirstId,
+  type FirstId,
+  firstIdOf,
+  hasHadId,
+  recordedFirstId,
+  recordedIds,
+} from "../../api/provider_id.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
 import type { Backup } from "../../backups/manifest.ts";
 import { isTrusted, lastRestoreTime, type SeriesContents } from "../../backups/series.ts";
@@ -124,7 +131,8 @@ function movedPoints(ctx: Context, key: string): Point[] {
   return leftBehindStatus(ctx).flatMap(({ kind, name, dataTime, providerId = "" }) => {
     // Until its server has been read, only the status knows the database.
     const old = oldDatabases(ctx).find(({ id }) => id === providerId);
-    if (kind !== "Moved" || databaseKeyOf(old ? firstIdOf(old) : providerId) !== key) return [];
+    const firstId = old ? firstIdOf(old) : firstIdInStatus(ctx, providerId);
+    if (kind !== "Moved" || databaseKeyOf(firstId) !== key) return [];
     return {
       name,
       dataTime,
@@ -134,6 +142,12 @@ function movedPoints(ctx: Context, key: string): Point[] {
       timeline: old && timelineOf(old),
     };
   });
+}
+
+/** Returns the identity of a database that a move left at `id`, as far as the status tells. */
+function firstIdInStatus({ object }: Context, id: string): FirstId {
+  const own = recordedFirstId(object);
+  return own !== undefined && hasHadId(recordedIds(object), id) ? own : asFirstId(id);
 }
 
 function restoredSeries({ view }: Context): SeriesContents[] {

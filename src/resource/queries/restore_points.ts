@@ -5,10 +5,10 @@
  */
 import { pointsByPlace, withPoints } from "../../api/listed_points.ts";
 import { type ListedPoint, MAX_KEPT_DATA } from "../../api/point_schema.ts";
-import { firstIdOf, recordsDatabase } from "../../api/provider_id.ts";
+import { firstIdOf, isSameDatabase, recordsDatabase } from "../../api/provider_id.ts";
 import { restoreCommand, restorePointsOf, suggestedPoint } from "../../api/restore_points.ts";
 import { isLeftBehind } from "../../providers/database.ts";
-import { type Database, isSameDatabase } from "../../providers/provider.ts";
+import { type Database } from "../../providers/provider.ts";
 import { rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import { keptUntil, type Successor } from "../model/kept_until.ts";

@@ -6,9 +6,8 @@
  */
 import { TAG } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
-import { firstIdOf, isSameDatabase } from "../../api/provider_id.ts";
+import { type FirstId, firstIdOf, isSameDatabase } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { databaseKeyOf } from "../../backups/layout.ts";
 import { lastRestoreTime } from "../../backups/series.ts";
 import { isLeftBehind } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
@@ -17,7 +16,7 @@ import { type LostDatabase, reportsLostDatabases } from "../model/lost_databases
 import { isOriginal } from "../model/ownership.ts";
 import { belongsTo, hasSameName } from "../model/predecessors.ts";
 import { incarnationOf } from "../model/resource.ts";
-import { skipRecord, successionRecord } from "../model/skips.ts";
+import { isCurrentOrFirstId, skipRecord, successionRecord } from "../model/skips.ts";
 import type { Predecessor } from "../view.ts";
 import { backupFacts } from "./backups.ts";
 import { situationOf, tenantOf } from "./choice.ts";
@@ -34,7 +33,7 @@ export function unusedPredecessors(ctx: Context, id?: string): readonly Predeces
 /** Returns the `skipped` tag for a new database, or for the existing one that the resource takes. */
 export function skippedTagOf(
   ctx: Context,
-  taken?: { id: string; firstId: string; tag: string | undefined },
+  taken?: { id: string; firstId: FirstId; tag: string | undefined },
 ): string | undefined {
   // A copy from `kubectl edb copy` is unrelated to earlier databases that had its name, so it skips none.
   if (copyRequestOf(ctx.object) !== undefined) return undefined;
@@ -143,8 +142,9 @@ function isRestoredOrReplaced({ series }: LostDatabase): boolean {
 }
 
 /** Returns whether `onMissing: Recreate` has given the resource a new database in place of this one. */
-function hasRecreated(object: ExternalDatabase, { databaseKey, tags }: LostDatabase): boolean {
+function hasRecreated(object: ExternalDatabase, lost: LostDatabase): boolean {
+  const { tags } = lost;
   const last = object.status?.lostProviderId;
-  if (last !== undefined && databaseKeyOf(last) === databaseKey) return true;
+  if (last !== undefined && isCurrentOrFirstId(last, lost)) return true;
   return tags[TAG.uid] === object.metadata.uid && Number(tags[TAG.incarnation]) < incarnationOf(object);
 }

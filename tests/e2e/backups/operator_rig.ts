@@ -1,6 +1,7 @@
 /** An operator process whose class has a bucket, and an application whose database is backed up there. @module */
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
+import { asFirstId } from "../../../src/api/provider_id.ts";
 import { requestIdOf } from "../../../src/api/transfer.ts";
 import { FILES, newBackupId, seriesOf, timeInBackupId } from "../../../src/backups/layout.ts";
 import { manifestSchema } from "../../../src/backups/manifest.ts";
@@ -79,7 +80,7 @@ export async function startWorld(stack: AsyncDisposableStack) {
       (await app.query("TABLE orders", await app.secret(`${name}-connection`))).length,
     async series(): Promise<string> {
       const { metadata, status } = (await ns.get("db"))!;
-      return seriesOf(clusterId, metadata, status!.providerId!);
+      return seriesOf(clusterId, metadata, asFirstId(status!.providerId!));
     },
     /** Returns the IDs in the status, oldest first. */
     listed: async () => backupsIn((await ns.get("db"))!.status)?.map(({ id }) => id) ?? [],

@@ -3,6 +3,7 @@ import { cpSync, existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { assert, assertEquals } from "@std/assert";
 import project from "../../../deno.json" with { type: "json" };
+import { asFirstId } from "../../../src/api/provider_id.ts";
 import { isPending } from "../../../src/actor/connection_secret/secret.ts";
 import { CLASS_CRD_NAME, CLASS_KIND, CRD_NAME, KIND } from "../../../src/api/constants.ts";
 import { FILES, newBackupId, seriesOf } from "../../../src/backups/layout.ts";
@@ -150,7 +151,7 @@ for (const sample of loadSamples()) {
     }
     // What a failed backup leaves. Its removal shows that the operator has looked for expired backups.
     const { metadata, status } = sample.resource("orders");
-    const series = seriesOf(sample.clusterId, metadata, status!.providerId!);
+    const series = seriesOf(sample.clusterId, metadata, asFirstId(status!.providerId!));
     const leftover = `${bucket}/${series}/${newBackupId(0, "failed")}/${FILES.dump}`;
     await Deno.mkdir(dirname(leftover), { recursive: true });
     await Deno.writeTextFile(leftover, "");

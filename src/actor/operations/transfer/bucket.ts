@@ -4,7 +4,7 @@
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
-import { recordedFirstId } from "../../../api/provider_id.ts";
+import { asFirstId, recordedFirstId } from "../../../api/provider_id.ts";
 import type { OpenTransfer } from "../../../api/transfer.ts";
 import type { Catalog } from "../../../backups/catalog.ts";
 import { FILES, seriesIn, seriesOf } from "../../../backups/layout.ts";
@@ -30,7 +30,8 @@ import type { OperationRun } from "../../env.ts";
 type StreamerEnv = NonNullable<JobRequest["streamerEnv"]>;
 
 function folderOf({ ctx }: OperationRun, { target, backup }: OpenTransfer): string {
-  const series = seriesOf(ctx.view.clusterId, ctx.object.metadata, recordedFirstId(ctx.object) ?? target);
+  const firstId = recordedFirstId(ctx.object) ?? asFirstId(target);
+  const series = seriesOf(ctx.view.clusterId, ctx.object.metadata, firstId);
   return `${series}/${backup}`;
 }
 

@@ -81,8 +81,8 @@ export async function planRecovery(
 function lostDatabase(ctx: Context, { database: source }: FoundPoint): Lost {
   const { object } = ctx;
   const id = object.status?.providerId;
-  if (id !== undefined && awaitsRecovery(ctx)) {
-    const firstId = recordedFirstId(object) ?? id;
+  const firstId = recordedFirstId(object);
+  if (id !== undefined && firstId !== undefined && awaitsRecovery(ctx)) {
     const own = backupsOf(ctx)?.filter(({ database }) =>
       timelineOf(database).start <= ownTimeline(ctx).start
     );

@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
+import { recordedIds } from "../../../api/provider_id.ts";
 import type { Condition } from "../../../api/schema.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { statePathOf } from "../../../statechart/snapshot.ts";
@@ -50,6 +51,7 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
     ...rowConditions(runner),
     endpoint: optionalText(status?.endpoint),
     providerId: optionalText(status?.providerId),
+    otherIds: recordedIds(runner.object).otherIds,
     source: sourceOf(runner),
     ...(replaced && { replaced }),
     createdAt: metadata.creationTimestamp,

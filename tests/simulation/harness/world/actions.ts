@@ -1,7 +1,6 @@
 /** Performs the user actions and injects the faults of a plan. @module */
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import { pointName } from "../../../../src/api/point_names.ts";
-import { isSameDatabase } from "../../../../src/api/provider_id.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import { KubeError } from "../../../../src/kube/port.ts";
 import type { CallVerb } from "../../../../src/providers/classify.ts";
@@ -16,7 +15,7 @@ import {
   withdraw,
 } from "../../../support/transfers/requests.ts";
 import { backUp } from "../../../support/transfers/server_backup.ts";
-import { leftOf } from "../../../support/transfers/storage.ts";
+import { isOneDatabase, leftOf } from "../../../support/transfers/storage.ts";
 import {
   type Action,
   type ConsoleChange,
@@ -56,7 +55,7 @@ function skipsOf({ cloud }: PlannedWorld, action: { name: string; skips?: Skips 
   const ids = earlier.map(({ id }) => id);
   if (action.skips === "all") return skipping(...ids);
   return skipping(
-    ...ids.filter((id) => !isSameDatabase(id, ids.at(-1))),
+    ...ids.filter((id) => !isOneDatabase(id, ids.at(-1))),
     ...earlier.flatMap(({ uid }) => uid ?? []),
   );
 }

@@ -6,7 +6,7 @@
  * @module
  */
 import { ANNOTATION } from "../../../../src/api/constants.ts";
-import { isSameDatabase } from "../../../../src/api/provider_id.ts";
+import { hasHadId } from "../../../../src/api/provider_id.ts";
 import { recover } from "../../../../src/plugin/commands/recover.ts";
 import { restore } from "../../../../src/plugin/commands/restore.ts";
 import type { Invocation } from "../../../../src/plugin/invocation.ts";
@@ -151,7 +151,9 @@ export class Administrator {
     if (args !== undefined) {
       if (!(await this.#edb(restore, `${args} --yes`)).includes("✓")) return;
       const { source, target } = world.get(args.split(" ")[0]!)!.status!.transferHistory![0]!;
-      if (!isSameDatabase(source.providerId, target)) this.#oracle.decided([source.providerId, target]);
+      if (!hasHadId({ providerId: target }, source.providerId)) {
+        this.#oracle.decided([source.providerId, target]);
+      }
       return;
     }
     // The advice is in the line that starts with the resource's name, or in one of the lines below it.

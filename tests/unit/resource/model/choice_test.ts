@@ -1,6 +1,7 @@
 /** Each rule of `chooseDatabase`, in its order. @module */
 import { assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../../src/api/constants.ts";
+import { asFirstId } from "../../../../src/api/provider_id.ts";
 import { databaseKeyOf } from "../../../../src/backups/layout.ts";
 import type { Backup } from "../../../../src/backups/manifest.ts";
 import type { SeriesContents } from "../../../../src/backups/series.ts";
@@ -54,7 +55,7 @@ function lost(
   return {
     id,
     tags: { ...OURS, ...changed },
-    databaseKey: databaseKeyOf(id),
+    databaseKey: databaseKeyOf(asFirstId(id)),
     newest: {} as Backup,
     series,
     isForeign: false,
