@@ -62,6 +62,7 @@ import "./scenarios/ownership/ownership_test.ts";
 import "./scenarios/ownership/switchover_test.ts";
 import "./scenarios/ownership/takeover_test.ts";
 import "./scenarios/recovery/awaiting_recovery_test.ts";
+import "./scenarios/recovery/former_ids_test.ts";
 import "./scenarios/recovery/loss_interruptions_test.ts";
 import "./scenarios/recovery/lost_cluster_test.ts";
 import "./scenarios/recovery/lost_server_test.ts";

@@ -35,6 +35,7 @@ const READING = "tests/scenarios/backups/reading_test.ts";
 const EXPIRY = "tests/scenarios/backups/expiry_test.ts";
 const LOST_SERVER = "tests/scenarios/recovery/lost_server_test.ts";
 const RECOVER = "tests/scenarios/recovery/recover_command_test.ts";
+const FORMER_IDS = "tests/scenarios/recovery/former_ids_test.ts";
 const LOST_CLUSTER = "tests/scenarios/recovery/lost_cluster_test.ts";
 const SAME_SERVER = "tests/e2e/recovery/same_server_test.ts";
 const KEPT_UNTIL = "src/resource/model/kept_until.ts";
@@ -1431,5 +1432,25 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/resource/model/monthly_backups.ts",
     edit: [", tags[TAG.namespaceUid]", ""],
     test: ["tests/unit/account/backup_expiry_test.ts", "each tenant"],
+  },
+  "an import's data from between two moves is passed over while its server is down": {
+    file: "src/resource/queries/recovery_point.ts",
+    edit: ["hasHadId(recordedIds(object), id)", "false"],
+    test: [FORMER_IDS, "the recovery point stays"],
+  },
+  "the status forgets where an import has been": {
+    file: "src/api/provider_id.ts",
+    edit: ["[firstProviderId, ...formerProviderIds]", "[firstProviderId]"],
+    test: [FORMER_IDS, "not overwritten by mistake"],
+  },
+  "a reused ID skips two imports": {
+    file: "src/resource/model/skips.ts",
+    edit: ["matches.every(", "matches.some("],
+    test: [FORMER_IDS, "a reused ID skips only"],
+  },
+  "a reused ID makes another import's copy a restore point": {
+    file: "src/api/restore_points.ts",
+    edit: ["!hasOtherSource(each, object, resources)", "true"],
+    test: [FORMER_IDS, "another's copies"],
   },
 };

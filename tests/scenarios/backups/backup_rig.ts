@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { recordedFirstId } from "../../../src/api/provider_id.ts";
 import { History } from "../../../src/actor/history/history.ts";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
 import { parseDuration } from "../../../src/api/duration.ts";
@@ -62,7 +63,7 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
   /** Waits until the newest backup is verified, and returns its ID. */
   const verified = async (name = "orders") => {
     const newest = () =>
-      backupsIn(status(name))?.findLast(({ providerId }) => providerId === status(name).providerId);
+      backupsIn(status(name))?.findLast(({ providerId }) => providerId === recordedFirstId(world.get(name)!));
     await world.waitFor(
       () => !!newest()?.verifiedAt && !status(name).internal?.scheduledTransfer,
       2 * SWEEP,

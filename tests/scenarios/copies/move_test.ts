@@ -10,6 +10,7 @@ import { move } from "../../../src/plugin/commands/move.ts";
 import { idOnServer, ProviderError } from "../../../src/providers/provider.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { HOUR, MINUTE, POLL_INTERVAL } from "../../support/fleet.ts";
+import { type Origin, ORIGINS } from "../../support/origins.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { STRIDE } from "../../support/sample.ts";
 import { requestTransfer, withdraw } from "../../support/transfers/requests.ts";
@@ -20,8 +21,11 @@ import { setUpTransfer, type TransferRig, transferTest } from "./transfer_rig.ts
 
 const WEEK = 7 * 24 * HOUR;
 
-const moveTest = (name: string, body: (rig: TransferRig) => Promise<void>) =>
-  transferTest("Move", name, body);
+const moveTest = (
+  name: string,
+  body: (rig: TransferRig) => Promise<void>,
+  origins: readonly Origin[] = ORIGINS,
+) => transferTest("Move", name, body, origins);
 
 const check = ({ transfers }: TransferRig) =>
   requestTransfer(transfers, "orders", { kind: "Move" }, { generation: undefined });
@@ -292,6 +296,7 @@ moveTest(
     await runPlugin(rig.world, move, "orders --yes");
     assertEquals([rig.id(), rig.writable()], [old, ["a"]]);
   },
+  ["created"], // The operator never purges an import.
 );
 
 const KEEPING: Record<string, (rig: TransferRig, old: string) => unknown> = {

@@ -12,6 +12,7 @@ import { status } from "../../../src/plugin/commands/status.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { SILVER } from "../../support/accounts.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { type Origin, ORIGINS, originTests } from "../../support/origins.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { leftBehindIn } from "../../support/points.ts";
 import { followSkipAdvice } from "../../support/skips.ts";
@@ -22,10 +23,12 @@ import { setUpTransfer } from "./transfer_rig.ts";
 
 const WEEK = 7 * 24 * HOUR;
 const SPEC = { connectionSecretRef: {} };
+/** The operator does not recreate a database that `spec.providerId` names. */
+const RECREATE = { onMissing: "Recreate", providerId: undefined } as const;
 
 /** Provisions `orders`, whose data is marked by the row that `mark` writes. */
-async function setUp(world: World) {
-  const rig = await setUpTransfer(world, "Move");
+async function setUp(world: World, origin?: Origin) {
+  const rig = await setUpTransfer(world, "Move", origin);
   rig.edit({ onMissing: "Report" }); // The default on real servers.
   const { storage, oracle } = rig.transfers;
   const live = (name = "orders") => storage.read(world.get(name)!.status!.providerId!);
@@ -72,8 +75,21 @@ async function setUp(world: World) {
 
 type Rig = Awaited<ReturnType<typeof setUp>>;
 
-function pointsTest(name: string, body: (rig: Rig) => Promise<void>): void {
-  Deno.test(name, () => inWorld({ undelete: true }, async (world) => await body(await setUp(world))));
+function pointsTest(
+  name: string,
+  body: (rig: Rig) => Promise<void>,
+  origins: readonly Origin[] = ORIGINS,
+): void {
+  originTests(
+    name,
+    origins,
+    (origin) => inWorld({ undelete: true }, async (world) => await body(await setUp(world, origin))),
+  );
+}
+
+/** Defines a test that expects a purge. The operator never purges an import. */
+function purgeTest(name: string, body: (rig: Rig) => Promise<void>): void {
+  pointsTest(name, body, ["created"]);
 }
 
 function warningsOf({ world }: Rig): number {
@@ -170,7 +186,7 @@ pointsTest("the advice for a moved database that is lost restores the old one, h
 pointsTest("an old database stays, and can be restored, after onMissing has started empty", async (rig) => {
   const hasRow = rig.mark();
   const old = await rig.move();
-  rig.edit({ onMissing: "Recreate" });
+  rig.edit(RECREATE);
   await rig.drop();
   await rig.world.until(
     "a new database",
@@ -189,7 +205,7 @@ pointsTest(
     const { world } = rig;
     const hasRow = rig.mark();
     await rig.move();
-    rig.edit({ onMissing: "Recreate" });
+    rig.edit(RECREATE);
     await rig.drop();
     await world.until("a new database", () => world.condition("orders", "Ready") === "True/Available", HOUR);
     const id = rig.id();
@@ -205,7 +221,7 @@ pointsTest("onMissing does not start empty beside replaced data, which stays", a
   await rig.copyOrders("nightly");
   const hasRow = rig.mark();
   await rig.command(restore, "--from=nightly");
-  rig.edit({ onMissing: "Recreate" });
+  rig.edit(RECREATE);
   await rig.drop();
   await rig.expire();
   assertEquals(rig.world.condition("orders", "Ready"), "False/ExternalMissing");
@@ -229,13 +245,13 @@ for (const kind of ["Moved", "Replaced"]) {
   );
 }
 
-pointsTest("the status stops listing an old database once that is purged", async (rig) => {
+purgeTest("the status stops listing an old database once that is purged", async (rig) => {
   const old = await rig.move();
   await rig.expire();
   assertEquals([rig.world.cloud.get(old), rig.points()], [undefined, []]);
 });
 
-pointsTest("after a deletion, an old database goes with the purge of the new one", async (rig) => {
+purgeTest("after a deletion, an old database goes with the purge of the new one", async (rig) => {
   const { world } = rig;
   const old = await rig.move();
   const ids = [old, rig.id()];
@@ -248,7 +264,7 @@ pointsTest("after a deletion, an old database goes with the purge of the new one
 });
 
 for (const recoveryWindow of ["0s", "10m"]) {
-  pointsTest(`a deletion with a window of ${recoveryWindow} also erases the old database`, async (rig) => {
+  purgeTest(`a deletion with a window of ${recoveryWindow} also erases the old database`, async (rig) => {
     await rig.move();
     rig.edit({ recoveryWindow });
     await rig.world.delete("orders");
@@ -256,7 +272,7 @@ for (const recoveryWindow of ["0s", "10m"]) {
     assertEquals(rig.world.cloud.databases().map(({ name }) => name), ["source"]);
   });
 
-  pointsTest(`a deletion with a window of ${recoveryWindow} awaits an unpolled old server`, async (rig) => {
+  purgeTest(`a deletion with a window of ${recoveryWindow} awaits an unpolled old server`, async (rig) => {
     const { world } = rig;
     const server = rig.transfers.servers.of(await rig.move())!;
     rig.edit({ recoveryWindow });
@@ -270,7 +286,7 @@ for (const recoveryWindow of ["0s", "10m"]) {
     assertEquals(world.cloud.databases().map(({ name }) => name), ["source"]);
   });
 
-  pointsTest(`a deletion with a window of ${recoveryWindow} ignores an empty old server`, async (rig) => {
+  purgeTest(`a deletion with a window of ${recoveryWindow} ignores an empty old server`, async (rig) => {
     const old = await rig.move();
     await rig.expire();
     rig.transfers.servers.of(old)!.stop();
@@ -281,7 +297,7 @@ for (const recoveryWindow of ["0s", "10m"]) {
   });
 }
 
-pointsTest("a deletion leaves the old database on a server that was removed from the class", async (rig) => {
+purgeTest("a deletion leaves the old database on a server that was removed from the class", async (rig) => {
   const old = await rig.move();
   rig.transfers.servers.of(old)!.lose();
   rig.edit({ recoveryWindow: "0s" });
@@ -363,7 +379,7 @@ pointsTest("skipping another tenant's old database does not make it a restore po
   assertEquals(leftBehindIn(world.get("orders")!.status), undefined);
 });
 
-pointsTest("an old database whose data nobody wants is purged, although the new one is lost", async (rig) => {
+purgeTest("an old database whose data nobody wants is purged, although the new one is lost", async (rig) => {
   const old = await rig.move();
   await rig.drop();
   await rig.world.delete("orders");

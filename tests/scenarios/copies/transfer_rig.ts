@@ -5,6 +5,7 @@
  */
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { databaseOf, MINUTE, provision } from "../../support/fleet.ts";
+import { type Origin, originTests, prepareImport } from "../../support/origins.ts";
 import { requestTransfer, restoreOf, undoOf } from "../../support/transfers/requests.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { FROM_SOURCE, setUp } from "./copy_rig.ts";
@@ -14,7 +15,7 @@ export const SERVER_KINDS = ["Copy", "Restore", "Undo", "Move"] as const;
 export type ServerKind = (typeof SERVER_KINDS)[number];
 
 /** Prepares a transfer for the resource `orders`, which `begin` starts. */
-export async function setUpTransfer(world: World, kind: ServerKind) {
+export async function setUpTransfer(world: World, kind: ServerKind, origin: Origin = "created") {
   const rig = await setUp(world);
   const { transfers, jobs, copy } = rig;
   const transfer = () => world.get("orders")?.status?.transfer;
@@ -22,7 +23,8 @@ export async function setUpTransfer(world: World, kind: ServerKind) {
   const reach = (phase: string) => world.until(phase, () => transfer()?.phase === phase, 15 * MINUTE, 10);
   jobs.fate = () => ["succeeds", 4_000];
   jobs.pendingMs = 1_000;
-  if (kind !== "Copy") await provision(world, "orders", { connectionSecretRef: {} });
+  const spec = origin === "imported" ? prepareImport(world.cloud, rig.classes) : {};
+  if (kind !== "Copy") await provision(world, "orders", { connectionSecretRef: {}, ...spec });
   if (kind === "Undo") {
     requestTransfer(transfers, "orders", restoreOf(transfers, "source"));
     await reach("Complete");
@@ -62,9 +64,12 @@ export function transferTest(
   kind: ServerKind,
   name: string,
   body: (rig: TransferRig) => Promise<void>,
+  origins: readonly Origin[] = ["created"],
 ): void {
-  Deno.test(
+  originTests(
     name,
-    () => inWorld({ undelete: true }, async (world) => await body(await setUpTransfer(world, kind))),
+    origins,
+    (origin) =>
+      inWorld({ undelete: true }, async (world) => await body(await setUpTransfer(world, kind, origin))),
   );
 }

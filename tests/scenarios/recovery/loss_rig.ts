@@ -8,6 +8,7 @@ import { serverOf } from "../../../src/api/provider_id.ts";
 import { recover as recoverClass } from "../../../src/plugin/commands/recover.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { type Invocation } from "../../../src/plugin/invocation.ts";
+import { type Origin, originTests, prepareImport } from "../../support/origins.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -80,8 +81,19 @@ export function withLossRig(body: (rig: LossRig) => Promise<void>): Promise<void
 }
 
 /** Defines a test that starts with the resource `orders` on the server `a`, and the ID of its verified backup. */
-export function lossTest(name: string, body: (rig: LossRig, backup: string) => Promise<void>): void {
-  Deno.test(name, () => withLossRig(async (rig) => await body(rig, await rig.backedUp())));
+export function lossTest(
+  name: string,
+  body: (rig: LossRig, backup: string) => Promise<void>,
+  origins: readonly Origin[] = ["created"],
+): void {
+  originTests(name, origins, (origin) =>
+    withLossRig(async (rig) => {
+      const spec = origin === "imported" ? prepareImport(rig.world.cloud, rig.classes) : {};
+      const backup = await rig.backedUp("orders", spec);
+      // A manifest with `providerId` never starts empty, so it would have nothing to skip.
+      if (origin === "imported") rig.edit({ providerId: undefined });
+      await body(rig, backup);
+    }));
 }
 
 /** Runs the command, checks its exit code, and returns its output. */

@@ -5,10 +5,13 @@
  */
 import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { restore } from "../../../src/plugin/commands/restore.ts";
+import { ORIGINS } from "../../support/origins.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { followSkipAdvice, idsToSkip, removeSkip, skipping } from "../../support/skips.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { exitsWith, follow, type LossRig, lossTest } from "./loss_rig.ts";
+
+const skipTest = (name: string, body: Parameters<typeof lossTest>[1]) => lossTest(name, body, ORIGINS);
 
 const unrecovered = ({ classes }: LossRig) => classes.get("gold")!.status!.backups!.unrecoveredCount ?? 0;
 
@@ -47,7 +50,7 @@ const ANSWERS: Record<string, (rig: LossRig, backup: string) => Promise<void>> =
 
 for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
   for (const [how, answer] of Object.entries(ANSWERS)) {
-    lossTest(
+    skipTest(
       `a resource that started empty because ${why} reports its backups until they are ${how}`,
       async (rig, backup) => {
         const { world } = rig;
@@ -78,7 +81,7 @@ async function startEmptyAndReport(rig: LossRig): Promise<void> {
   await rig.world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
 }
 
-lossTest("a look at a backup does not end the report of backups", async (rig, backup) => {
+skipTest("a look at a backup does not end the report of backups", async (rig, backup) => {
   const { world } = rig;
   await startEmptyAndReport(rig);
   const point = `backup/${backup}`;
@@ -92,7 +95,7 @@ lossTest("a look at a backup does not end the report of backups", async (rig, ba
   await exitsWith(0, rig);
 });
 
-lossTest(
+skipTest(
   "recover tells a resource of another class how to skip, and not to remove, its backups",
   async (rig) => {
     const { world, classes } = rig;
@@ -119,7 +122,7 @@ lossTest(
 
 for (const loss of ["lose", "loseAll"] as const) {
   const where = loss === "lose" ? "its server" : "its cluster";
-  lossTest(
+  skipTest(
     `a restored backup is offered again if ${where} is lost before the next backup`,
     async (rig, backup) => {
       const { world, jobs } = rig;
@@ -138,7 +141,7 @@ for (const loss of ["lose", "loseAll"] as const) {
   );
 }
 
-lossTest(
+skipTest(
   "a skip ends the wait of a resource whose providerId has only the lost database's name",
   async (rig) => {
     const id = rig.status().providerId!;
@@ -151,7 +154,7 @@ lossTest(
   },
 );
 
-lossTest("neither a restart nor an undelete ends the report of backups", async (rig) => {
+skipTest("neither a restart nor an undelete ends the report of backups", async (rig) => {
   const { world } = rig;
   const process = rig.loseAll();
   await EMPTY_STARTS["the class lacked its bucket"]!(rig);
@@ -179,7 +182,7 @@ const BACKUPS: Record<string, (rig: LossRig) => void> = {
   "unreadable": (rig) => void rig.setKeys("wrong"),
 };
 for (const [whose, arrange] of Object.entries(BACKUPS)) {
-  lossTest(`a skip of ${whose} backups outlasts the later database, but not the tenant`, async (rig) => {
+  skipTest(`a skip of ${whose} backups outlasts the later database, but not the tenant`, async (rig) => {
     const { world } = rig;
     if (whose === "unreadable") {
       world.waive("await-recovery", "The oracle knows IDs, and not keys in the bucket");
@@ -201,7 +204,7 @@ for (const [whose, arrange] of Object.entries(BACKUPS)) {
   });
 }
 
-lossTest("with a stale annotation, a new cluster waits for the later database's backups", async (rig) => {
+skipTest("with a stale annotation, a new cluster waits for the later database's backups", async (rig) => {
   const { world } = rig;
   const first = rig.status().providerId!;
   rig.loseAll();
@@ -215,7 +218,7 @@ lossTest("with a stale annotation, a new cluster waits for the later database's 
   assertEquals(rig.advised(), { kind: "Recovery", point: `backup/${backup}` });
 });
 
-lossTest(
+skipTest(
   "a waiting resource says that staging's annotation skips production's backups",
   async (rig, backup) => {
     const { world } = rig;
@@ -236,7 +239,7 @@ lossTest(
   },
 );
 
-lossTest("a waiting resource lists each other cluster that has backups of its name", async (rig) => {
+skipTest("a waiting resource lists each other cluster that has backups of its name", async (rig) => {
   const { world } = rig;
   const production = rig.status().providerId!;
   rig.loseAll();
@@ -256,7 +259,7 @@ lossTest("a waiting resource lists each other cluster that has backups of its na
   assertStringIncludes(await rig.recover(), production.split("/")[1]!);
 });
 
-lossTest(
+skipTest(
   "after a copy of a lost database's backup, the waiting resource goes on waiting",
   async (rig, backup) => {
     rig.loseAll();
@@ -269,7 +272,7 @@ lossTest(
   },
 );
 
-lossTest("a database that Recreate has replaced is not reported, but nobody has skipped it", async (rig) => {
+skipTest("a database that Recreate has replaced is not reported, but nobody has skipped it", async (rig) => {
   rig.edit({ onMissing: "Recreate" });
   rig.world.cloud.remove(rig.status().providerId!);
   await rig.world.run(4 * SWEEP);

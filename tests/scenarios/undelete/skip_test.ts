@@ -7,6 +7,7 @@ import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { ORIGINS } from "../../support/origins.ts";
 import {
   assertOffersNoSkipCommand,
   followSkipAdvice,
@@ -17,6 +18,9 @@ import {
 import { DEPARTURES, ONE_HOUR, restart, type Spec, type UndeleteRig, undeleteTest } from "./undelete_rig.ts";
 
 const RETAIN = { deletionPolicy: "Retain" } as const;
+
+const skipTest = (name: string, spec: Spec, body: (rig: UndeleteRig) => Promise<void>) =>
+  undeleteTest(name, spec, body, {}, ORIGINS);
 
 function warnings({ world }: UndeleteRig): string[] {
   return world.events.filter((e) => e.type === "Warning" && e.reason === "DatabaseSkipped").map((e) =>
@@ -34,7 +38,7 @@ async function startOver({ world }: UndeleteRig, spec: Spec = ONE_HOUR): Promise
 }
 
 for (const [how, depart] of Object.entries(DEPARTURES)) {
-  undeleteTest(
+  skipTest(
     `with a stale annotation, a database that was ${how} returns, also after a restart`,
     {},
     async (s) => {
@@ -47,7 +51,7 @@ for (const [how, depart] of Object.entries(DEPARTURES)) {
   );
 }
 
-undeleteTest(
+skipTest(
   "with a stale annotation, a re-created namespace waits, and its data stays",
   ONE_HOUR,
   async (s) => {
@@ -65,7 +69,7 @@ undeleteTest(
   },
 );
 
-undeleteTest(
+skipTest(
   "a skip warns about the database, and lapses once a resource takes that back",
   ONE_HOUR,
   async (s) => {
@@ -81,7 +85,7 @@ undeleteTest(
   },
 );
 
-undeleteTest("a skip outlasts the annotation, the status and the resource", RETAIN, async (s) => {
+skipTest("a skip outlasts the annotation, the status and the resource", RETAIN, async (s) => {
   const id = await startOver(s);
   removeSkip(s.world);
   s.world.cluster.setStatus("default", "orders", {});
@@ -92,7 +96,7 @@ undeleteTest("a skip outlasts the annotation, the status and the resource", RETA
   assertEquals(await provision(s.world), id);
 });
 
-undeleteTest("to start over a second time, it is enough to name the second database", RETAIN, async (s) => {
+skipTest("to start over a second time, it is enough to name the second database", RETAIN, async (s) => {
   await startOver(s);
   const third = await startOver(s);
   await s.world.run(2 * HOUR);
@@ -101,7 +105,7 @@ undeleteTest("to start over a second time, it is enough to name the second datab
   assertEquals(await provision(s.world), third);
 });
 
-undeleteTest("a skip outlasts a database that is recreated", RETAIN, async (s) => {
+skipTest("a skip outlasts a database that is recreated", RETAIN, async (s) => {
   const id = await startOver(s, { onMissing: "Recreate" });
   removeSkip(s.world);
   s.cloud.remove(id);
@@ -109,7 +113,7 @@ undeleteTest("a skip outlasts a database that is recreated", RETAIN, async (s) =
   assertEquals([s.world.condition("orders", "Synced"), s.cloud.databases().length], ["True/Available", 2]);
 });
 
-undeleteTest("a skip counts only for the tenant that made it", RETAIN, async (s) => {
+skipTest("a skip counts only for the tenant that made it", RETAIN, async (s) => {
   const id = await startOver(s);
   await s.world.delete("orders");
   s.world.kube.recreateNamespace("default");
@@ -120,7 +124,7 @@ undeleteTest("a skip counts only for the tenant that made it", RETAIN, async (s)
   assertEquals(s.cloud.databases().length, 3);
 });
 
-undeleteTest(
+skipTest(
   "an annotation that names the resource's own database is reported",
   {},
   async ({ world, id }) => {
@@ -135,7 +139,7 @@ undeleteTest(
 );
 
 for (const [className, operator] of [["gold", "up"], ["gold", "down"], ["bronze", "up"]]) {
-  undeleteTest(
+  skipTest(
     `the advised command skips an earlier namespace's database in class ${className} while the operator is ${operator}`,
     ONE_HOUR,
     async (s) => {
@@ -159,7 +163,7 @@ for (const [className, operator] of [["gold", "up"], ["gold", "down"], ["bronze"
   );
 }
 
-undeleteTest("the UID skips no database that can be found, even just after a restart", {}, async (s) => {
+skipTest("the UID skips no database that can be found, even just after a restart", {}, async (s) => {
   await s.world.delete("orders");
   const { metadata } = s.world.cluster.create("default", "orders", { className: "gold", version: "15" });
   s.world.store.annotate(metadata, skipping(metadata.uid).annotations);
@@ -174,7 +178,7 @@ undeleteTest("the UID skips no database that can be found, even just after a res
 });
 
 for (const wanted of ["earlier", "new"]) {
-  undeleteTest(
+  skipTest(
     `the UID only ends the wait for a list, and then the ${wanted} database is chosen`,
     ONE_HOUR,
     async (s) => {

@@ -8,6 +8,7 @@ import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { type Accounts, GOLD, SILVER, withAccounts } from "../../support/accounts.ts";
 import { MINUTE } from "../../support/fleet.ts";
+import { type Origin, originTests, prepareImport } from "../../support/origins.ts";
 import type { Process, ProcessDeps, World } from "../../support/world.ts";
 
 export type Spec = Partial<ExternalDatabaseSpec>;
@@ -32,8 +33,9 @@ export function undeleteTest(
   spec: Spec,
   body: (setup: UndeleteRig) => Promise<void>,
   limits: Partial<ClassSpec> = {},
+  origins: readonly Origin[] = ["created"],
 ): void {
-  Deno.test(name, () =>
+  originTests(name, origins, (origin) =>
     withAccounts(async (accounts, world, classes) => {
       const cloud = accounts.cloud("gold");
       cloud.configure({ undelete: true });
@@ -42,8 +44,9 @@ export function undeleteTest(
         await world.run(5_000);
       };
       await editClass(limits);
+      const imported = origin === "imported" ? prepareImport(cloud, classes) : {};
       const process = accounts.start();
-      world.cluster.create("default", "orders", spec);
+      world.cluster.create("default", "orders", { ...imported, ...spec });
       await world.reaches("orders", "Ready", "True/Available");
       const id = world.get("orders")!.status!.providerId!;
       await body({
