@@ -1045,7 +1045,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "recover passes over an unlisted cluster's backup": {
     file: "src/resource/queries/recovery_point.ts",
-    edit: ["unlistedIn(seriesOf(key))", "unlistedIn([])"],
+    edit: ["unlistedIn(seriesOf(ctx, key))", "unlistedIn([])"],
     test: [DISASTERS, "Git lacks"],
   },
   "a resource takes a later backup of an older timeline": {
@@ -1075,7 +1075,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a returned cluster's backup passes for the data that was restored": {
     file: "src/resource/queries/recovery_point.ts",
-    edit: ["time <= until", "true"],
+    edit: ["time <= restoredAt", "true"],
     test: ["tests/scenarios/recovery/timelines_test.ts", "those that were restored"],
   },
   "a copy from a backup ends the report of missing data": {

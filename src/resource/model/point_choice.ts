@@ -47,9 +47,10 @@ export interface Point extends Evidence {
   readonly flaw?: Flaw | undefined;
 }
 
-/** A backup or a marker of an unlisted cluster. */
+/** A sign that an unlisted cluster has used the database. */
 export interface UnlistedEvidence extends Evidence {
-  readonly kind: "backup" | "backupOfPurged" | "marker";
+  /** After a `restore`, the data lives on in another database, whose backups are not part of this history. */
+  readonly kind: "backup" | "backupOfPurged" | "marker" | "restore";
 }
 
 /** All that is known about one database. */
@@ -117,7 +118,8 @@ function doubtsAbout(history: History, latest: Timeline, end: Point | undefined)
   const hasOwnBackups = own !== undefined && points.some((each) => isOn(own, each) && isBackup(each));
   const uses = unlisted.filter(({ kind, timeline, time }) => {
     if (timeline && own && timeline.start < own.start) return false;
-    if (timeline && timeline.start > latest.start && kind === "backup") return true;
+    const mayBeInUse = kind === "backup" || kind === "restore";
+    if (timeline && timeline.start > latest.start && mayBeInUse) return true;
     return end === undefined || time >= end.time;
   });
   return [

@@ -1,6 +1,10 @@
 /**
  * Gathers the input of `choosePoint` from the statechart's context, for `kubectl edb recover` and `backup/latest`.
  *
+ * Several databases can have had the resource's name, as when a resource started empty after its cluster was lost.
+ * Each database has its own *key* in the bucket. See `model/point_choice.ts` and `model/evidence.ts` for the other
+ * terms. Times are in milliseconds since the epoch.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -28,6 +32,7 @@ import {
   isInHistory,
   type Point,
   type PointChoice,
+  type UnlistedEvidence,
 } from "../model/point_choice.ts";
 import { lastBackupAt } from "./backup_times.ts";
 import { backupsOf, isBucketPending, ownKeyOf, ownTimeline } from "./backups.ts";
@@ -36,6 +41,14 @@ import { leftBehindStatus, oldDatabases } from "./restore_points.ts";
 
 /** The choice for a lost database. It is `unknown` if the bucket fails, or was removed from the class. */
 export type NewestData = PointChoice | { readonly outcome: "unknown" };
+
+/** The keys of the databases whose data a resource may want. */
+interface Candidates {
+  /** The database whose timelines order the history. Unset if there is no candidate at all. */
+  readonly main: string | undefined;
+  /** Other databases with the same name. Their points compete with the main database's by time alone. */
+  readonly alternatives: readonly string[];
+}
 
 /** Returns `undefined` if the resource awaits no recovery, or if the bucket's first list is still to come. */
 export function newestData(ctx: Context): NewestData | undefined {
@@ -78,42 +91,104 @@ function keysOf(ctx: Context): string[] {
   return [...lostBackups(ctx), ...unreadable].map(({ databaseKey }) => databaseKey);
 }
 
-/**
- * Returns the history of the database with the first key. The others, and those that were restored into the resource,
- * are candidates too.
- */
+/** Takes keys in order of preference. They may repeat. */
+function candidatesFrom(keys: readonly string[]): Candidates {
+  const [main, ...alternatives] = new Set(keys);
+  return { main, alternatives };
+}
+
+/** Returns all that is known about the {@linkcode Candidates} with these keys. */
 export function historyOf(ctx: Context, keys: readonly string[] = keysOf(ctx)): History {
-  const { backups, wallNow, class: { recovery } } = ctx.view;
-  const { related = [], unlistableFolders = [] } = backups ?? {};
-  const gather = <T extends Evidence>(from: readonly string[], find: (key: string) => T[]) =>
-    [...new Set(from)].flatMap((key) =>
-      key === keys[0] ? find(key) : find(key).map((each) => ({ ...each, timeline: undefined }))
-    );
-  const seriesOf = (key: string) => related.filter(({ databaseKey }) => databaseKey === key);
-  const open = new Set(backupsOf(ctx, related.filter(isTrusted)));
-  const restored = keys.length === 0 ? [] : restoredSeries(ctx).map(({ databaseKey }) => databaseKey);
-  const backupsIn = (series: readonly SeriesContents[]) =>
-    pointsIn(series.filter(isTrusted), (each) => open.has(each) ? flawOf(ctx, each) : "otherTenant");
-  const points = gather([...keys, ...restored], (key) => {
-    const until = keys.includes(key) ? Infinity : lastRestoreTime(seriesOf(key));
-    return [...movedPoints(ctx, key), ...backupsIn(seriesOf(key))].filter(({ time }) => time <= until);
-  }).sort((a, b) => b.time - a.time);
-  const revived = databasesIn(backups?.unended ?? []).flatMap(({ databaseKey, series }) => {
-    if (databaseKey === keys[0]) return [];
-    const firstBackup = keys.includes(databaseKey) ? backupsIn(seriesOf(keys[0]!)).at(-1) : undefined;
-    const since = restoreTimeIn(seriesOf(databaseKey).filter(isTrusted)) ?? firstBackup?.time ?? Infinity;
-    return backupsIn(series).find(({ time }) => time > since) ?? [];
-  });
+  const { main, alternatives } = candidatesFrom(keys);
+  const now = ctx.view.wallNow;
+  if (main === undefined) return { now, points: [], ...unseenClusters(ctx) };
+
+  const restored = restoredKeys(ctx).filter((key) => key !== main && !alternatives.includes(key));
+  const points = [
+    ...pointsOf(ctx, main),
+    ...alternatives.flatMap((key) => pointsOf(ctx, key)).map(withoutTimeline),
+    ...restored.flatMap((key) => pointsUntilRestore(ctx, key)).map(withoutTimeline),
+  ].sort((a, b) => b.time - a.time);
+  const isOwnDatabase = main === ownKeyOf(ctx);
   return {
-    now: wallNow,
+    now,
     points: points.map((each) => wasEmptied(each, points) ? { ...each, flaw: "emptied" } : each),
-    ...(keys.length > 0 && keys[0] === ownKeyOf(ctx) &&
-      { own: ownTimeline(ctx), lastBackup: rememberedBackup(ctx) }),
-    unlisted: gather(keys, (key) => unlistedIn(seriesOf(key))),
-    revived,
-    unlistableFolders,
-    missingClusters: (backups === undefined ? recovery?.previousClusters : backups.missingClusters) ?? [],
+    own: isOwnDatabase ? ownTimeline(ctx) : undefined,
+    lastBackup: isOwnDatabase ? rememberedBackup(ctx) : undefined,
+    unlisted: [
+      ...unlistedOf(ctx, main),
+      ...alternatives.flatMap((key) => unlistedOf(ctx, key)).map(withoutTimeline),
+    ],
+    revived: revivedBackups(ctx, { main, alternatives }),
+    ...unseenClusters(ctx),
   };
+}
+
+/** Timelines are comparable only within one database, so only the main database keeps them. */
+function withoutTimeline<T extends Evidence>(evidence: T): T {
+  return { ...evidence, timeline: undefined };
+}
+
+/** Returns the clusters whose backups are out of sight. Without a bucket, every previous cluster is missing. */
+function unseenClusters({ view }: Context): Pick<History, "unlistableFolders" | "missingClusters"> {
+  const { backups, class: { recovery } } = view;
+  const missing = backups === undefined ? recovery?.previousClusters : backups.missingClusters;
+  return { unlistableFolders: backups?.unlistableFolders ?? [], missingClusters: missing ?? [] };
+}
+
+/**
+ * Returns the last backup of each *revived* database: a database that was backed up again after another had replaced
+ * it, as when a lost cluster returns. Applications may have written to either database.
+ */
+function revivedBackups(ctx: Context, candidates: Candidates): Point[] {
+  const others = databasesIn(ctx.view.backups?.unended ?? [])
+    .filter(({ databaseKey }) => databaseKey !== candidates.main);
+  return others.flatMap(({ databaseKey, series }) => {
+    const replacedAt = replacementTime(ctx, databaseKey, candidates);
+    if (replacedAt === undefined) return [];
+    const [lastBackup] = listedBackups(ctx, series);
+    return lastBackup !== undefined && lastBackup.time > replacedAt ? [lastBackup] : [];
+  });
+}
+
+/** Returns when another database replaced the database with this key, if anything shows a replacement. */
+function replacementTime(ctx: Context, key: string, { main, alternatives }: Candidates): number | undefined {
+  const restoredAt = restoreTimeIn(seriesOf(ctx, key).filter(isTrusted));
+  if (restoredAt !== undefined) return restoredAt;
+  if (main === undefined || !alternatives.includes(key)) return undefined;
+  // No restore links the two candidates. The main database's oldest backup is the first sign that it was in use.
+  const oldestBackup = listedBackups(ctx, seriesOf(ctx, main)).at(-1);
+  return oldestBackup?.time;
+}
+
+function pointsOf(ctx: Context, key: string): Point[] {
+  return [...movedPoints(ctx, key), ...listedBackups(ctx, seriesOf(ctx, key))];
+}
+
+/** What was written to a database after it was restored into the resource has never reached the resource. */
+function pointsUntilRestore(ctx: Context, key: string): Point[] {
+  const restoredAt = lastRestoreTime(seriesOf(ctx, key));
+  return pointsOf(ctx, key).filter(({ time }) => time <= restoredAt);
+}
+
+/** Returns the backups that listed clusters have in these series, each with its flaw, newest first. */
+function listedBackups(ctx: Context, series: readonly SeriesContents[]): Point[] {
+  const related = ctx.view.backups?.related ?? [];
+  const ofTenant = new Set(backupsOf(ctx, related.filter(isTrusted)));
+  return pointsIn(series.filter(isTrusted), (each) => ofTenant.has(each) ? flawOf(ctx, each) : "otherTenant");
+}
+
+function unlistedOf(ctx: Context, key: string): UnlistedEvidence[] {
+  return unlistedIn(seriesOf(ctx, key));
+}
+
+function seriesOf({ view }: Context, key: string): SeriesContents[] {
+  return view.backups?.related?.filter(({ databaseKey }) => databaseKey === key) ?? [];
+}
+
+/** Returns the keys of the earlier databases whose data was restored into the resource. */
+function restoredKeys(ctx: Context): string[] {
+  return [...new Set(restoredSeries(ctx).map(({ databaseKey }) => databaseKey))];
 }
 
 /** Returns what ties `status.internal.lastBackup` to the resource's present database and timeline. */
@@ -154,6 +229,7 @@ function restoredSeries({ view }: Context): SeriesContents[] {
   return view.backups?.unended?.filter((each) => lastRestoreTime([each]) > 0) ?? [];
 }
 
+/** Returns whether a point is empty, although another of the tenant's points in its history has data. */
 function wasEmptied({ empty, flaw, timeline }: Point, all: readonly Point[]): boolean {
   if (!empty || flaw === "otherTenant") return false;
   return all.some((each) =>
