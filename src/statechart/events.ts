@@ -23,7 +23,7 @@ import {
   presentDatabase,
 } from "../resource/queries/observation.ts";
 import { needsFinalizer, suspensionOf } from "../resource/queries/suspension.ts";
-import { needsTransferStep } from "../resource/queries/transfer.ts";
+import { needsTransferStep } from "../resource/queries/transfer_steps.ts";
 
 /** The meaning of each event, in the order in which the classifiers try them. The diagrams use this order. */
 export const EVENTS = {

@@ -464,12 +464,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: ["tests/scenarios/copies/copy_test.ts", "withdrawn while the source is read"],
   },
   "a request for a restore never expires": {
-    file: "src/resource/queries/transfer.ts",
+    file: "src/resource/queries/transfer_obstacles.ts",
     edit: ["Math.abs(view.wallNow - Date.parse(request.time))", "0"],
     test: ["tests/scenarios/copies/restore_test.ts", "waited five minutes"],
   },
   "a pause only postpones a restore": {
-    file: "src/resource/queries/transfer.ts",
+    file: "src/resource/queries/transfer_obstacles.ts",
     edit: ["ctx.view.now >= outageWaitEndsAt(ctx)", "false"],
     test: ["tests/scenarios/copies/restore_test.ts", "a short pause"],
   },
@@ -856,7 +856,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: ["tests/scenarios/copies/restore_test.ts", "a restore and its undo"],
   },
   "a suspension leaves a move's database closed (one-writer)": {
-    file: "src/resource/queries/transfer.ts",
+    file: "src/resource/queries/transfer_steps.ts",
     edit: ["canCallProvider(ctx) || mustRecordAbort(ctx, transfer)", "suspensionOf(ctx) === undefined"],
     test: ["tests/simulation/transfers_test.ts", "paused for good"],
   },
@@ -881,7 +881,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: ["tests/scenarios/copies/restore_test.ts", "replaced data stays 7 d"],
   },
   "a transfer goes on after its class has led to another account": {
-    file: "src/resource/queries/transfer.ts",
+    file: "src/resource/queries/transfer_steps.ts",
     edit: [" || mustRecordAbort(ctx, transfer)", ""],
     test: [
       "tests/scenarios/copies/interruptions_test.ts",

@@ -9,7 +9,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Context } from "../../resource/context.ts";
 import { blockingScope } from "../../resource/queries/deadlines.ts";
 import { hasUnsettledData } from "../../resource/queries/skips.ts";
-import { awaitedTurns } from "../../resource/queries/transfer.ts";
+import { awaitedTurns } from "../../resource/queries/transfer_steps.ts";
 import type { Clock } from "../../util/clock.ts";
 import type { RunnerObserver } from "../runner_observer.ts";
 import { BlockedResources } from "./blocked_resources.ts";

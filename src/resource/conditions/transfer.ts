@@ -9,7 +9,8 @@ import { type AcceptedTransfer, isBackup, type OpenTransfer, type TransferKind }
 import type { Context } from "../context.ts";
 import { isUnanswered, MAX_ATTEMPTS, openTransfer, requestOf } from "../model/transfer.ts";
 import { endpointOf } from "../queries/servers.ts";
-import { transferOf, untrackedTransfer } from "../queries/transfer.ts";
+import { transferOf } from "../queries/transfer.ts";
+import { untrackedTransfer } from "../queries/untracked_transfer.ts";
 import type { View } from "../view.ts";
 import type { Reason } from "../vocabulary.ts";
 import { type ConditionValue, no } from "./condition.ts";

@@ -9,12 +9,9 @@ import { isObserveOnly } from "../../resource/model/spec.ts";
 import { hasFailedCopy, openTransfer } from "../../resource/model/transfer.ts";
 import { presentDatabase } from "../../resource/queries/observation.ts";
 import { suspensionOf } from "../../resource/queries/suspension.ts";
-import {
-  canCallProvider,
-  isRetryRequested,
-  untrackedTransfer,
-  wantsCopy,
-} from "../../resource/queries/transfer.ts";
+import { wantsCopy } from "../../resource/queries/transfer.ts";
+import { canCallProvider, isRetryRequested } from "../../resource/queries/transfer_steps.ts";
+import { untrackedTransfer } from "../../resource/queries/untracked_transfer.ts";
 import { isAbandoned } from "./deletion.ts";
 
 /**

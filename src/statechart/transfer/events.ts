@@ -9,12 +9,9 @@ import type { Context } from "../../resource/context.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
 import { openTransfer, requestOf } from "../../resource/model/transfer.ts";
 import { nextScheduled } from "../../resource/queries/schedule.ts";
-import {
-  interruptionOf,
-  mustWaitForTurn,
-  refusalOf,
-  untrackedTransfer,
-} from "../../resource/queries/transfer.ts";
+import { interruptionOf, refusalOf } from "../../resource/queries/transfer_obstacles.ts";
+import { mustWaitForTurn } from "../../resource/queries/transfer_steps.ts";
+import { untrackedTransfer } from "../../resource/queries/untracked_transfer.ts";
 import { NEVER } from "../../util/clock.ts";
 import { classifyDatabase, classifyResource } from "../events.ts";
 import { mayStartCopy, mustEndTransfer } from "../guards/transfer.ts";

@@ -41,7 +41,9 @@ import { clamp, consistentAt, fromWallTime, updateSettlesAt } from "../../resour
 import { awaitsDestination } from "../../resource/queries/move.ts";
 import { backupOverdueAt, nextScheduled } from "../../resource/queries/schedule.ts";
 import { transferSuspensionOf } from "../../resource/queries/suspension.ts";
-import { nextAttemptAt, outageWaitEndsAt, transferOf } from "../../resource/queries/transfer.ts";
+import { transferOf } from "../../resource/queries/transfer.ts";
+import { outageWaitEndsAt } from "../../resource/queries/transfer_obstacles.ts";
+import { nextAttemptAt } from "../../resource/queries/transfer_steps.ts";
 import type { Operation } from "../../resource/vocabulary.ts";
 import { NEVER, NOW } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";

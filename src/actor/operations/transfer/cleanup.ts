@@ -30,12 +30,10 @@ import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { lastBackupIn } from "../../../resource/queries/backup_times.ts";
 import { restorePointsStatus } from "../../../resource/queries/restore_points.ts";
 import { FAILURE_FIELD } from "../../../resource/queries/schedule.ts";
-import {
-  canCallProvider,
-  interruptionOf,
-  transferOf,
-  untrackedTransfer,
-} from "../../../resource/queries/transfer.ts";
+import { transferOf } from "../../../resource/queries/transfer.ts";
+import { interruptionOf } from "../../../resource/queries/transfer_obstacles.ts";
+import { canCallProvider } from "../../../resource/queries/transfer_steps.ts";
+import { untrackedTransfer } from "../../../resource/queries/untracked_transfer.ts";
 import { isGone } from "../../../resource/view.ts";
 import { isAbandoned } from "../../../statechart/guards/deletion.ts";
 import { messageOf, quote } from "../../../util/text.ts";

@@ -1,0 +1,69 @@
+/**
+ * Finds a transfer that the resource's status has lost, as after the cluster was restored from a backup. The
+ * database server keeps its own record of each database's last transfer.
+ *
+ * @module
+ */
+import type { OpenTransfer } from "../../api/transfer.ts";
+import { type Database, isLeftBehind, type TransferRecord } from "../../providers/provider.ts";
+import type { Context } from "../context.ts";
+import { ownership } from "../model/ownership.ts";
+import { isTerminating } from "../model/resource.ts";
+import { isObserveOnly } from "../model/spec.ts";
+import { currentRequestId, isUnanswered, openTransfer } from "../model/transfer.ts";
+import { isGone } from "../view.ts";
+import { presentDatabase } from "./observation.ts";
+import { asSource } from "./transfer.ts";
+import { refusalOf } from "./transfer_obstacles.ts";
+
+type RecordedRequest = NonNullable<TransferRecord["last"]>;
+
+/**
+ * Returns the unfinished transfer that only the server's record shows, in the phase `Aborting`. If it has already
+ * committed, the abort finishes it instead.
+ */
+export function untrackedTransfer(ctx: Context): OpenTransfer | undefined {
+  const { object, view } = ctx;
+  const database = presentDatabase(ctx);
+  const { last, move } = database?.transfers ?? {};
+  if (database === undefined || last === undefined || isGone(view, database.id)) return undefined;
+  const isUnfinished = last.outcome === "open" || move !== undefined;
+  if (!isUnfinished || !mayEndUntracked(ctx, database) || awaitsAnswer(ctx, last)) return undefined;
+  return {
+    phase: "Aborting",
+    next: "Failed",
+    kind: move === undefined ? "Restore" : "Move",
+    request: last.request,
+    time: new Date(view.wallNow).toISOString(),
+    source: asSource(object, database.id),
+    target: move?.to ?? database.id,
+    attempt: last.attempt,
+    failures: 0,
+    message: "The resource's status lost track of the transfer. Run the command again.",
+  };
+}
+
+/** Returns whether this resource may end a transfer that is missing from its status. */
+function mayEndUntracked(ctx: Context, database: Database): boolean {
+  const { object, cache } = ctx;
+  const { providerId, internal } = object.status ?? {};
+  // A stale read can show a transfer that has ended since.
+  if (cache.invalid) return false;
+  const hasManagedDatabase = providerId !== undefined && !internal?.observeOnly;
+  if (!hasManagedDatabase || openTransfer(object) !== undefined) return false;
+  // After a complete move, the resource only follows the database to its new ID, which needs no ownership.
+  if (isLeftBehind(database)) return true;
+  return !isObserveOnly(object) && ownership(ctx, database) === "ours";
+}
+
+/**
+ * Returns whether the database server has accepted the current request, and the resource's status is about to show
+ * it. This happens if the operator stops between the two writes.
+ */
+function awaitsAnswer(ctx: Context, { request, attempt, outcome }: RecordedRequest): boolean {
+  const { object } = ctx;
+  const wasJustAccepted = outcome === "open" && attempt === 0;
+  const isPendingRequest = request === currentRequestId(object) && isUnanswered(object);
+  if (!wasJustAccepted || !isPendingRequest) return false;
+  return refusalOf(ctx) === undefined && !isTerminating(object);
+}
