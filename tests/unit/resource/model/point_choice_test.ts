@@ -95,6 +95,11 @@ const TABLE: [situation: string, history: Partial<History>, outcome: string][] =
     "a40",
   ],
   [
+    "an unlisted cluster restored the data before the end",
+    { points: [a40], unlisted: unlisted("x30", { start: 30 }, "restore") },
+    "x used, else a40",
+  ],
+  [
     "an unlisted cluster has a later marker",
     { unlisted: unlisted("x30", FIRST, "marker") },
     "x used, else a10",
