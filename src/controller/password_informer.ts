@@ -32,6 +32,7 @@ export class PasswordInformer {
         metadata: { name, namespace, uid, resourceVersion },
       })),
       description: "password Secrets",
+      isOptional: true,
       handler: {
         onUpsert: ({ metadata }) => {
           this.#versions.set(keyText(metadata), metadata);

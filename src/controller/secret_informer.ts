@@ -53,6 +53,7 @@ export class SecretInformer {
       ...rest,
       cluster: summarized(secrets, summaryOf),
       description: "connection Secrets",
+      isOptional: true,
       handler: {
         onUpsert: ({ metadata: { namespace, uid }, spec: { owner, seen } }) => {
           const before = this.#owners.get(uid);

@@ -56,6 +56,7 @@ export type LogCode =
   | "LeaseReleaseFailed"
   | "LeaseRenewFailed"
   | "ListFailed"
+  | "ListForbidden"
   | "Listed"
   | "MultipleDefaultClasses"
   | "NoClass"

@@ -14,7 +14,7 @@ import { LONG_AGO, MAX_TIMER_MS } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
 import { DeadlineError, pause, withDeadline } from "../../util/wait.ts";
 import { pagesOf } from "../list_all.ts";
-import { KubeError, type Watched, type WatchEvent } from "../port.ts";
+import { KubeError, type KubeErrorKind, type Watched, type WatchEvent } from "../port.ts";
 import { INSTALL_CRDS, isPersistent, type LoopOptions, reasonOf, SilentWatchError } from "./options.ts";
 import { ClusterRewoundError } from "./rewind.ts";
 import { ReflectorScope } from "./scope.ts";
@@ -45,6 +45,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   #emptyWatches = 0;
   #expiredLists = 0;
   #reportedMissingCrd = false;
+  #reportedForbidden = false;
   #listedAt = LONG_AGO;
   readonly #scope: ReflectorScope<T>;
   /** Ends the open watch, so that a list comes next. */
@@ -224,15 +225,15 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   #ready(): void {
     this.reason = undefined;
     this.#reportedMissingCrd = false;
+    this.#reportedForbidden = false;
     if (this.synced) return;
     this.synced = true;
     this.#o.onReadiness();
   }
 
   async #backOff(error: unknown, listing: boolean, signal: AbortSignal): Promise<void> {
-    const { clock, log, metrics, namespace, random, backoffCapMs } = this.#o;
-    const otherKind = error instanceof SilentWatchError ? "silent" : "error";
-    const kind = error instanceof KubeError ? error.kind : otherKind;
+    const { clock, metrics, namespace, random, backoffCapMs } = this.#o;
+    const kind = kindOf(error);
     const healthy = this.#healthySince !== undefined &&
       clock.monotonic() - this.#healthySince >= HEALTHY_MS;
     if (healthy) this.#failures = 0;
@@ -256,7 +257,15 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       wait = Math.max(wait, error.retryAfterMs + random.next() * BACKOFF_BASE_MS);
     }
     if (!listing) metrics.watchRestart(kind);
+    this.#report(error, listing, wait);
+    await pause(clock, wait, signal);
+  }
+
+  #report(error: unknown, listing: boolean, wait: number): void {
+    const { log, namespace, isOptional } = this.#o;
+    const kind = kindOf(error);
     if (kind === "notFound") this.#reportMissingCrd();
+    else if (kind === "forbidden" && listing && isOptional) this.#reportForbidden(error);
     else {
       log.log(kind === "expired" ? "info" : "warn", listing ? "List failed" : "Watch failed", {
         code: listing ? "ListFailed" : "WatchFailed",
@@ -267,7 +276,20 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
         retryInMs: Math.round(wait),
       });
     }
-    await pause(clock, wait, signal);
+  }
+
+  #reportForbidden(error: unknown): void {
+    if (this.#reportedForbidden) return;
+    this.#reportedForbidden = true;
+    const { log, description, namespace } = this.#o;
+    const hadPermission = this.#listedAt !== LONG_AGO;
+    const message = `The operator may not list ${description}, so it does not watch them. ` +
+      "This is expected if an administrator has restricted its access.";
+    log.log(hadPermission ? "warn" : "info", message, {
+      code: "ListForbidden",
+      namespace: namespace ?? "*",
+      error: messageOf(error),
+    });
   }
 
   #reportMissingCrd(): void {
@@ -278,4 +300,9 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       code: "CrdMissing",
     });
   }
+}
+
+function kindOf(error: unknown): KubeErrorKind | "silent" | "error" {
+  if (error instanceof KubeError) return error.kind;
+  return error instanceof SilentWatchError ? "silent" : "error";
 }

@@ -51,6 +51,8 @@ export interface ReflectorOptions<T extends Watched = ExternalDatabase> extends 
   readonly metrics: Metrics;
   /** Namespaces to watch. @default all */
   readonly namespaces?: readonly string[] | undefined;
+  /** Set if the operator also works without the permission to list. A refusal is then logged only once. */
+  readonly isOptional?: boolean;
   readonly handler: ReflectorHandler<T>;
   /**
    * Returns the handler's own version of an object, if it has one. That version can be newer than the reflector's,

@@ -2,7 +2,7 @@
 import { assertEquals, assertExists, assertNotEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { LoginsRig, MAIN, READER, REPORTS } from "./logins_rig.ts";
 
@@ -28,6 +28,22 @@ async function reconcile(world: World): Promise<void> {
   world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: `${world.clock.now()}` });
   await world.run(MINUTE);
 }
+
+Deno.test("an operator that may not list Secrets says so once for each watch, and logs no warning", () =>
+  inWorld({ passwords: "always" }, async (world) => {
+    forbidWatch(world);
+    world.secrets.store.putPassword(
+      { namespace: "default", name: "vault" },
+      "a password from the vault",
+      true,
+    );
+    const rig = new LoginsRig(world);
+    await provision(world, "orders", { passwordSecretRef: { name: "vault" } });
+    await world.run(HOUR);
+    assertEquals(rig.works(rig.secret()), true);
+    assertEquals(world.lines.filter(({ level }) => level === "warn"), []);
+    assertEquals(world.logged("ListForbidden").length, 2);
+  }));
 
 Deno.test("without a watch, the login check replaces a deleted Secret and its password", () =>
   inWorld({ passwords: "always" }, async (world) => {

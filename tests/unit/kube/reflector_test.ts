@@ -283,6 +283,42 @@ for (
   });
 }
 
+test("an optional watch starts when it gets its permission, and warns once when it loses it", async (f) => {
+  f.list = () => status(403);
+  const reflector = await f.start({ isOptional: true });
+  await f.clock.advance(120_000);
+  f.serve(1);
+  await f.clock.advance(60_000);
+  assertEquals([reflector.synced, f.warnings], [true, []]);
+  f.list = () => status(403);
+  await f.expire();
+  await f.clock.advance(120_000);
+  assertEquals([reflector.synced, f.warnings], [false, ["ListForbidden"]]);
+});
+
+test("an optional watch reports each forbidden namespace once", async (f) => {
+  f.list = () => status(403);
+  await f.start({ isOptional: true, namespaces: ["a", "b"] });
+  await f.clock.advance(120_000);
+  assertEquals(f.log.lines.map(({ fields }) => fields["namespace"]), ["a", "b"]);
+});
+
+for (
+  const { isOptional, verb, code } of [
+    { isOptional: false, verb: "list", code: 403 },
+    { isOptional: true, verb: "list", code: 503 },
+    { isOptional: true, verb: "watch", code: 403 },
+  ] as const
+) {
+  test(`${isOptional ? "an optional" : "a required"} ${verb} warns of every ${code}`, async (f) => {
+    f[verb] = () => status(code);
+    await f.start({ isOptional });
+    await f.clock.advance(120_000);
+    assert(f.warnings.length > 1);
+    assertEquals(f.warnings.length, f.sent(verb).length);
+  });
+}
+
 test("losing the list permission keeps the cached objects", async (f) => {
   f.serve(1, resource("a", 1));
   const reflector = await f.start();
