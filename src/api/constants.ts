@@ -194,3 +194,6 @@ export const OWN_FIELD_MANAGER = "--field-manager=edb";
 
 /** The maximum length of a condition's message, as in Kubernetes' `metav1.Condition`. */
 export const MAX_CONDITION_MESSAGE = 32_768;
+
+/** The maximum length of a provider's error, with the SQL that it recommends, that leaves room for a condition's other text. */
+export const MAX_ADVICE = 850;

@@ -5,9 +5,8 @@
  */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
-import { MAX_CONDITION_MESSAGE, TAG } from "../../src/api/constants.ts";
+import { MAX_ADVICE, MAX_CONDITION_MESSAGE, TAG } from "../../src/api/constants.ts";
 import { printable } from "../../src/providers/classify.ts";
-import { MAX_ADVICE } from "../../src/providers/postgres/errors.ts";
 import { eachPage } from "../../src/providers/paging.ts";
 import {
   type CallOptions,

@@ -3,14 +3,14 @@
  *
  * @module
  */
+import { dollarQuoteFor } from "../../util/text.ts";
 
 /** Returns the lines for PostgreSQL. They look up the owner, which the plugin cannot see. */
 export function postgresImportSql(database: string, operator: string): string[] {
   const literal = (text: string) => `${text.includes("\\") ? "E" : ""}'${text.replace(/['\\]/g, "$&$&")}'`;
   const identifier = (text: string) => `"${text.replaceAll('"', '""')}"`;
   const name = literal(database);
-  let quote = "$$";
-  while (`${database} ${operator}`.includes(quote)) quote = `$q${quote.slice(1)}`;
+  const quote = dollarQuoteFor(`${database} ${operator}`);
   // The operator would refuse such an owner anyway, and must not gain its privileges.
   return `GRANT CONNECT ON DATABASE ${identifier(database)} TO ${identifier(operator)};
 DO ${quote} DECLARE o pg_roles; BEGIN

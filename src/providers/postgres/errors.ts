@@ -189,6 +189,3 @@ export function requireNotMoved(database: Database): void {
     throw new ProviderError("rejected", `The database has moved to ${id}`, { code: "Moved" });
   }
 }
-
-/** The maximum length of an error message that recommends SQL, in characters. It leaves room for a condition's other text. */
-export const MAX_ADVICE = 850;

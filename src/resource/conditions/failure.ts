@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { MAX_ADVICE } from "../../api/constants.ts";
 import { type Failure, LAST_STEP, longestDelayMs } from "../stores/backoff.ts";
 import { type Operation, type Reason, SECRET_OPERATIONS } from "../vocabulary.ts";
 import { type ConditionValue, no, normalize, oneLine, transient, unknown } from "./condition.ts";
@@ -146,9 +147,6 @@ const HINTS: Readonly<Record<string, string>> = {
     "The database was not deleted. To keep it, set spec.deletionPolicy to Retain. Otherwise, remove the existing snapshot if nobody needs it, or set the policy to Delete.",
 };
 
-/** The longest error that leaves room for the retry delay and the advice. */
-const MAX_CAUSE = 850;
-
 /** Error classes that usually clear without user action. */
 export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unknown", "busy", "throttled"]);
 
@@ -160,7 +158,7 @@ export function failureCondition(failure: Failure, user?: string, usualReason?: 
     return no(reason, oneLine(failure.message));
   }
   // A provider sends so long a message only for SQL, which must stay whole.
-  if (failure.errorClass === "rejected" && failure.message.length > MAX_CAUSE) {
+  if (failure.errorClass === "rejected" && failure.message.length > MAX_ADVICE) {
     return no(reason, failure.message);
   }
   const what = OPERATION_LABELS[failure.operation];

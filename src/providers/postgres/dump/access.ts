@@ -12,7 +12,7 @@ import { endAccess, endPrepared, force } from "../users/access.ts";
 import { cannotCopy } from "./fidelity.ts";
 import { ignoreTenantError } from "../errors.ts";
 import { ownRoles, roleExists } from "../users/users.ts";
-import { reassign } from "../users/privileges.ts";
+import { DEFAULT_PRIVILEGE_KINDS, reassign } from "../users/privileges.ts";
 import { IS_TENANT } from "../usernames.ts";
 import type { Session } from "../session.ts";
 import { asRole, dismissVisitor, dropOwned, identifier, literal, revokeAccess } from "../statements.ts";
@@ -85,7 +85,7 @@ const REVOKE_GRANTS = (kept: string) =>
     WHEN 0 THEN privilege_type IS DISTINCT FROM public_default ELSE NOT pg_has_role(grantee, 'USAGE') END
   UNION ALL SELECT format('ALTER DEFAULT PRIVILEGES %s REVOKE ALL ON %s FROM %s',
     'IN SCHEMA ' || nullif(defaclnamespace, 0)::regnamespace,
-    '{"r": "TABLES", "S": "SEQUENCES", "f": "ROUTINES", "T": "TYPES", "n": "SCHEMAS", "L": "LARGE OBJECTS"}'::json ->> defaclobjtype::text,
+    ${DEFAULT_PRIVILEGE_KINDS} ->> defaclobjtype::text,
     ${GRANTEE})
   FROM pg_default_acl, aclexplode(defaclacl) WHERE pg_get_userbyid(defaclrole) = current_user AND grantee <> defaclrole
     AND NOT ${kept} AND NOT (grantee = 0 AND defaclnamespace = 0 AND defaclobjtype IN ('f', 'T'))

@@ -6,11 +6,11 @@
  *
  * @module
  */
+import { MAX_ADVICE } from "../../../api/constants.ts";
 import { printable } from "../../classify.ts";
 import { type Differences, ProviderError } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { MAX_ADVICE } from "../errors.ts";
 import { GRANTS } from "./grants.ts";
 import type { Session } from "../session.ts";
 import { identifier } from "../statements.ts";

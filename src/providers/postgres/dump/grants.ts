@@ -5,6 +5,7 @@
  * @module
  */
 import { Buffer } from "node:buffer";
+import { DEFAULT_PRIVILEGE_KINDS } from "../users/privileges.ts";
 
 /** SQL for the OID of the current database's owner. */
 export const DATABASE_OWNER = "(SELECT datdba FROM pg_database WHERE datname = current_database())";
@@ -37,8 +38,7 @@ const OBJECTS = `(SELECT *,
     ${DATABASE_OWNER}, defaclacl,
     CASE WHEN scope = 0 AND code IN ('f', 'T') THEN '{EXECUTE, USAGE}'::text[] ELSE '{}' END, 0, 0
     FROM (SELECT oid FROM pg_namespace UNION ALL SELECT 0) scopes (scope)
-    CROSS JOIN (VALUES ('r', 'TABLES'), ('S', 'SEQUENCES'), ('f', 'ROUTINES'), ('T', 'TYPES'), ('n', 'SCHEMAS'),
-      ('L', 'LARGE OBJECTS')) kinds (code, kind)
+    CROSS JOIN json_each_text(${DEFAULT_PRIVILEGE_KINDS}) kinds (code, kind)
     LEFT JOIN pg_default_acl ON (defaclrole, defaclnamespace, defaclobjtype::text) = (${DATABASE_OWNER}, scope, code)
 ) objects (prefix, name, col, owner, acl, defaults, catalog, id)) objects`;
 

@@ -7,12 +7,13 @@
  *
  * @module
  */
+import { MAX_ADVICE } from "../../../api/constants.ts";
 import { printable } from "../../classify.ts";
 import { ProviderError } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { EXTENSIONS_GUIDE } from "../catalog/template.ts";
-import { ignoreTenantError, MAX_ADVICE } from "../errors.ts";
+import { ignoreTenantError } from "../errors.ts";
 import { UNTRACKED } from "../record.ts";
 import type { Session } from "../session.ts";
 import { createExtensions, identifier } from "../statements.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { TAG } from "../../../api/constants.ts";
+import { MAX_ADVICE, TAG } from "../../../api/constants.ts";
 import { messageOf } from "../../../util/text.ts";
 import { printable } from "../../classify.ts";
 import { movedTo, ProviderError } from "../../provider.ts";
@@ -15,7 +15,7 @@ import { borrowedRightsNotices } from "../dump/borrowed_rights.ts";
 import type { Description } from "../dump/description.ts";
 import { contentsOf, listed } from "../dump/fidelity.ts";
 import { planSharing, readSharing, type Sharing } from "../dump/sharing.ts";
-import { ignoreTenantError, MAX_ADVICE } from "../errors.ts";
+import { ignoreTenantError } from "../errors.ts";
 import { readExtensions } from "../lifecycle/extensions.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";

@@ -10,6 +10,10 @@ import { askToRun } from "../../sql/servers.ts";
 import type { Session } from "../session.ts";
 import { asRole, identifier, literal } from "../statements.ts";
 
+/** SQL for a JSON object that maps each `defaclobjtype` to its keyword in `ALTER DEFAULT PRIVILEGES`. */
+export const DEFAULT_PRIVILEGE_KINDS =
+  `'{"r":"TABLES","S":"SEQUENCES","f":"ROUTINES","T":"TYPES","n":"SCHEMAS","L":"LARGE OBJECTS"}'::json`;
+
 /** What each access level is granted, by the kind of object. */
 export const RIGHTS: Readonly<Record<Access, Readonly<Record<string, string>>>> = {
   Owner: { SCHEMAS: "ALL", TABLES: "ALL", SEQUENCES: "ALL", ROUTINES: "ALL" },
@@ -102,7 +106,7 @@ UNION ALL SELECT format('use %s through the default privileges of role %s', min(
     format('ALTER DEFAULT PRIVILEGES FOR ROLE %s%s ', defaclrole::regrole,
       ' IN SCHEMA ' || nullif(defaclnamespace, 0)::regnamespace),
     format('%s ON %s', string_agg(DISTINCT privilege_type, ', '),
-      '{"r": "TABLES", "S": "SEQUENCES", "n": "SCHEMAS", "L": "LARGE OBJECTS"}'::json ->> defaclobjtype::text),
+      ${DEFAULT_PRIVILEGE_KINDS} ->> defaclobjtype::text),
     defaclrole = (SELECT datdba FROM pg_database WHERE datname = current_database()), bool_and(grantee = 0)
   FROM pg_default_acl, aclexplode(defaclacl) WHERE privilege_type = ANY($2::text[] || '{CREATE}')
     AND grantee <> defaclrole AND (grantee = 0 OR pg_has_role($1, grantee, 'MEMBER'))

@@ -6,7 +6,7 @@
  * @module
  */
 import { literal } from "../../statements.ts";
-import { RIGHTS } from "../privileges.ts";
+import { DEFAULT_PRIVILEGE_KINDS, RIGHTS } from "../privileges.ts";
 import { OBJECTS } from "./catalogs.ts";
 import { needsHandover, objectsIn } from "./objects.ts";
 import { heldByObstacles } from "./obstacles.ts";
@@ -90,7 +90,7 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
       `WITH objects AS (${OBJECTS}), handed AS (${handed}) SELECT sql FROM (${steps}) s (sql, n) ORDER BY n, random()`,
       hasDefaults && `SELECT format('ALTER DEFAULT PRIVILEGES FOR ROLE %s %s GRANT %s ON %s TO %s', ${target},
         'IN SCHEMA ' || nullif(defaclnamespace, 0)::regnamespace, privilege_type,
-        '{"r":"TABLES","S":"SEQUENCES","f":"ROUTINES","T":"TYPES","n":"SCHEMAS","L":"LARGE OBJECTS"}'::json ->> defaclobjtype::text,
+        ${DEFAULT_PRIVILEGE_KINDS} ->> defaclobjtype::text,
         coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
         FROM pg_default_acl, aclexplode(defaclacl)
         WHERE defaclrole IN ${among(givers)} AND grantee <> defaclrole`,

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { dollarQuoteFor } from "../../../../util/text.ts";
 import { askToRun } from "../../../sql/servers.ts";
 import { literal } from "../../statements.ts";
 
@@ -71,7 +72,6 @@ function executing(queries: readonly string[]): string {
 }
 
 function block(code: string): string {
-  let quote = "$$";
-  while (code.includes(quote)) quote = `$q${quote.slice(1)}`;
+  const quote = dollarQuoteFor(code);
   return `DO ${quote}BEGIN ${code}; END ${quote}`;
 }
