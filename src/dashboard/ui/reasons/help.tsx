@@ -80,12 +80,8 @@ const NAME = /^[a-z0-9][a-z0-9.-]*$/;
 /** Returns a reason's suggested commands, with the example name `orders` replaced by the given resource. */
 export function commandsFor({ commands = [] }: ReasonMeaning, resource?: ResourceName): readonly string[] {
   if (!resource || !NAME.test(resource.namespace) || !NAME.test(resource.name)) return commands;
-  return commands.map((command) =>
-    command.includes("edb")
-      ? command.replaceAll("kubectl ", `kubectl -n ${resource.namespace} `).replaceAll(
-        /\borders\b/g,
-        resource.name,
-      )
-      : command
-  );
+  const { namespace, name } = resource;
+  const replacement = (word: string) => word === "kubectl" ? `kubectl -n ${namespace}` : name;
+  // One pass replaces both words, because the namespace and the name can contain either word.
+  return commands.map((command) => command.replace(/\b(kubectl|orders)\b/g, replacement));
 }

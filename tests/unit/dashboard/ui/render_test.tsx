@@ -229,6 +229,17 @@ Deno.test("never inserts a shell-unsafe name into a command", () => {
   }
 });
 
+Deno.test("a command keeps a namespace and a name that contain the example's words", () => {
+  const words = ["db", "orders", "orders-prod", "eu-orders", "kubectl", "edb"];
+  for (const namespace of words) {
+    for (const name of words) {
+      const [command] = commandsFor(REASON_MEANINGS.DeleteFailed, { namespace, name });
+      assertStringIncludes(command!, `kubectl -n ${namespace} annotate edb ${name} --`);
+      assertStringIncludes(command!, `$(kubectl -n ${namespace} get edb ${name} -o`);
+    }
+  }
+});
+
 Deno.test("the dashboard shows a replaced database and its copies", async () => {
   const row = sampleRow({ replaced: { providerId: "db-lost", at: new Date(NOW).toISOString() } });
   fleet([row]);
