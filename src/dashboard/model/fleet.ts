@@ -112,7 +112,7 @@ export function rowCondition(row: FleetRow): RowCondition {
   return urgent ?? primaryCondition(ready, row.synced);
 }
 
-/** Returns whether a database has a backup and, if so, whether `BackedUp` is True. */
+/** Returns whether the operator knows of a backup and, if so, whether `BackedUp` is True. */
 export function backupStanding({ lastBackupAt, notBackedUp }: FleetRow): "ok" | "problem" | "none" {
   if (lastBackupAt === undefined) return "none";
   return notBackedUp === undefined ? "ok" : "problem";

@@ -8,8 +8,10 @@ import { RelativeTime } from "./timestamps.tsx";
 export function LastBackup({ row }: { readonly row: FleetRow }): JSX.Element {
   const { lastBackupAt, notBackedUp, providerId } = row;
   const { reason = "", message } = notBackedUp ?? {};
+  // Without `BackedUp`, the operator takes no backups. It cannot see those of a cloud or a server's administrator.
+  const isLeftToOthers = notBackedUp === undefined;
   // A resource without a database can be waiting for the recovery of one that has backups.
-  const isUnknown = providerId === undefined || reason === "BucketUnavailable";
+  const isUnknown = isLeftToOthers || providerId === undefined || reason === "BucketUnavailable";
   const none = isUnknown ? <span class="muted">Unknown</span> : <b class="warning">No backup</b>;
   return (
     <span class="last-backup">

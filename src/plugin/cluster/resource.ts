@@ -100,7 +100,7 @@ export function requirePostgres(database: ExternalDatabase): ExternalDatabase {
   const { metadata: { name, deletionTimestamp }, spec, status } = database;
   if (canonicalEngine(spec.engine) !== "postgres") {
     throw new Error(
-      `${name} runs ${spec.engine}, and only PostgreSQL can be backed up, copied or moved. Use a dump instead.`,
+      `${name} runs ${spec.engine}, and the operator backs up, copies and moves only PostgreSQL. Use a dump instead.`,
     );
   }
   if (deletionTimestamp) throw new Error(`${name} is being deleted.`);

@@ -156,7 +156,7 @@ export function whyNoRecoveryPoint(ctx: Context, newest: NewestData | undefined)
       return "The backups cannot be listed, so the newest data is unknown. " +
         "Ask an administrator to check the class's spec.backups and its conditions.";
     case "none":
-      return `The resource has no backup that it may use. ${listAdvice(object)}`;
+      return `The operator has no backup that this resource may use. ${listAdvice(object)}`;
     case "flawed":
       return flawAdvice(object, newest);
     case "takenOver":

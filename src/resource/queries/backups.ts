@@ -53,7 +53,7 @@ export function isBucketPending({ view: { backups } }: Context): boolean {
 /** Returns the cause and the fix if the class or the resource's policies rule out backups. */
 export function whyNoBackups({ object, view }: Pick<Context, "object" | "view">): string | undefined {
   if (view.backups === undefined) {
-    return "The class has no backups. For PostgreSQL, ask an administrator to set its spec.backups.";
+    return "The operator takes no backups in this class. For PostgreSQL, ask an administrator to set its spec.backups.";
   }
   return whyUnwanted(object);
 }

@@ -16,7 +16,11 @@ const SORT_LABELS: Readonly<Record<Sort, string>> = {
   age: "Newest first",
 };
 
-const BACKUP_LABELS = new Map([["ok", "Backed up"], ["problem", "Backup problem"], ["none", "No backup"]]);
+const BACKUP_LABELS = new Map([
+  ["ok", "Backed up"],
+  ["problem", "Backup problem"],
+  ["none", "No known backup"],
+]);
 
 /** The row of controls above the list. */
 export function Filters(

@@ -13,6 +13,8 @@ import { fleetRows } from "../../../../src/dashboard/server/operator/rows.ts";
 import { DAY } from "../../../scenarios/backups/backup_rig.ts";
 import { lossTest } from "../../../scenarios/recovery/loss_rig.ts";
 import { systemClock } from "../../../../src/util/clock.ts";
+import { provision } from "../../../support/fleet.ts";
+import { inWorld } from "../../../support/world.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { REASON_MEANINGS } from "../../../../src/resource/conditions/reasons.ts";
 import { REASONS, TOP_STATES } from "../../../../src/resource/vocabulary.ts";
@@ -181,6 +183,23 @@ lossTest("the list shows the last backup, and warns if the next one fails", asyn
   const html = await show("/");
   assertEquals(/class="last-backup"><time datetime="(.*?)"/i.exec(html)![1], rig.status().lastBackupAt);
   assertEquals(model.overview.value!.problems.map(({ level }) => level.key), ["warning"]);
+});
+
+Deno.test("no page claims that a database lacks a backup if the operator takes none, as on RDS", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world, "orders");
+    const rows = fleetRows(world.processes[0]!.operator, world.clock);
+    fleet(rows);
+    for (const html of [await show("/"), await show("/databases/default/orders", sampleDetail(rows[0]))]) {
+      assertStringIncludes(html, 'class="last-backup"><span class="muted"');
+      assertNotMatch(html, /no backup/i);
+    }
+  }));
+
+Deno.test("the list warns of a database whose first backup has failed", async () => {
+  fleet([sampleRow({ notBackedUp: { reason: "BackupFailed" } })]);
+  assertStringIncludes(await show("/"), 'class="last-backup"><b class="warning"');
 });
 
 Deno.test("a ready class shows nothing red for a call that is repeated", async () => {
