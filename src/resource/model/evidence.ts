@@ -54,9 +54,11 @@ function unreadablePoint(cluster: string, { id, writtenAt }: Folder, flaw: Flaw)
 /** Returns the backups, markers and restores that unlisted clusters have among these series. */
 export function unlistedIn(all: readonly SeriesContents[]): UnlistedEvidence[] {
   const unlisted = all.filter((each) => !isTrusted(each));
-  return unlisted.flatMap((
-    each,
-  ) => [...backupEvidence(each), ...markerEvidence(each), ...restoreEvidence(each)]);
+  return unlisted.flatMap((series) => [
+    ...backupEvidence(series),
+    ...markerEvidence(series),
+    ...restoreEvidence(series),
+  ]);
 }
 
 function backupEvidence(series: SeriesContents): UnlistedEvidence[] {

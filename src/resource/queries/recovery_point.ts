@@ -63,7 +63,8 @@ export function newestData(ctx: Context): NewestData | undefined {
 export function newestDataOf(ctx: Context, keys: readonly string[]): NewestData | undefined {
   const { otherFolders } = ctx.view.backups ?? {};
   if (otherFolders === "pending") return undefined;
-  return otherFolders === "failing" ? { outcome: "unknown" } : choosePoint(historyOf(ctx, keys));
+  if (otherFolders === "failing") return { outcome: "unknown" };
+  return choosePoint(historyOf(ctx, candidatesFrom(keys)));
 }
 
 /** Returns what `backup/latest` means. The resource's backups must have been read. */
@@ -79,7 +80,7 @@ export function latestBackup(ctx: Context): PointChoice {
   const earlier = backupsOf(ctx)?.map(({ databaseKey }) => databaseKey).filter((key) =>
     key !== ownKeyOf(ctx)
   );
-  return choosePoint({ now, points: historyOf(ctx, earlier ?? []).points.filter(isBackup) });
+  return choosePoint({ now, points: historyOf(ctx, candidatesFrom(earlier ?? [])).points.filter(isBackup) });
 }
 
 /** Returns the key of the resource's database, or else those of the lost ones that it awaits, last backup first. */
@@ -97,9 +98,9 @@ function candidatesFrom(keys: readonly string[]): Candidates {
   return { main, alternatives };
 }
 
-/** Returns all that is known about the {@linkcode Candidates} with these keys. */
-export function historyOf(ctx: Context, keys: readonly string[] = keysOf(ctx)): History {
-  const { main, alternatives } = candidatesFrom(keys);
+/** Returns all that is known about the candidates, and about the databases that were restored into the resource. */
+export function historyOf(ctx: Context, candidates: Candidates = candidatesFrom(keysOf(ctx))): History {
+  const { main, alternatives } = candidates;
   const now = ctx.view.wallNow;
   if (main === undefined) return { now, points: [], ...unseenClusters(ctx) };
 
@@ -119,7 +120,7 @@ export function historyOf(ctx: Context, keys: readonly string[] = keysOf(ctx)): 
       ...unlistedOf(ctx, main),
       ...alternatives.flatMap((key) => unlistedOf(ctx, key)).map(withoutTimeline),
     ],
-    revived: revivedBackups(ctx, { main, alternatives }),
+    revived: revivedBackups(ctx, candidates),
     ...unseenClusters(ctx),
   };
 }

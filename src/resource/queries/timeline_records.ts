@@ -24,7 +24,7 @@ type Tagged = Pick<Database, "id" | "tags">;
 
 /** Returns the tag of the timeline that starts when `lost` is recovered from the point with this name. */
 export function recoveryTimeline(ctx: Context, lost: Tagged, name: string): string {
-  const history = historyOf(ctx, [databaseKeyOf(firstIdOf(lost))]);
+  const history = historyOf(ctx, { main: databaseKeyOf(firstIdOf(lost)), alternatives: [] });
   const known = history.points.filter(({ timeline }) => timeline !== undefined);
   const previous = timelineOf(lost);
   // Other data, such as a copy, has no place in the history. It branches off at the lost database's end.
@@ -39,7 +39,7 @@ export function recoveryTimeline(ctx: Context, lost: Tagged, name: string): stri
 
 /** Returns the tag of the timeline that starts when this cluster takes a database over from a previous one. */
 export function takeoverTimeline(ctx: Context, database: Tagged): string {
-  const history = historyOf(ctx, [databaseKeyOf(firstIdOf(database))]);
+  const history = historyOf(ctx, { main: databaseKeyOf(firstIdOf(database)), alternatives: [] });
   const { points, unlisted = [] } = history;
   const previous = timelineOf(database);
   const start = nextStart(history, previous);
