@@ -8,6 +8,7 @@
 import { dirname } from "node:path";
 import { generateX25519Identity } from "age-encryption";
 import { TAG } from "../../src/api/constants.ts";
+import { asFirstId } from "../../src/api/provider_id.ts";
 import { isOpen } from "../../src/api/transfer.ts";
 import { openDocument, sealDocument } from "../../src/backups/encryption/documents.ts";
 import { parseKeys } from "../../src/backups/encryption/keys.ts";
@@ -90,7 +91,8 @@ async function multiplyBackup(): Promise<void> {
     const database = { ...manifest.database, id, tags };
     for (let age = 0; age < BACKUPS; age++) {
       const time = Date.parse(manifest.dataTime) - age * DAY_MS;
-      const folder = `${seriesOf(LOST, { namespace: "default", name }, id)}/${newBackupId(time, name)}`;
+      const series = seriesOf(LOST, { namespace: "default", name }, asFirstId(id));
+      const folder = `${series}/${newBackupId(time, name)}`;
       s3.set(`${folder}/${FILES.dump}`, dump);
       s3.set(`${folder}/${FILES.privileges}`, privileges);
       put(`${folder}/${FILES.description}`, { ...description, database });

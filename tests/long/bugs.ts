@@ -340,7 +340,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a stale annotation skips any database": {
     file: "src/resource/model/skips.ts",
-    edit: ["entry === database.id", "true"],
+    edit: ["entry === keyOf(database)", "true"],
     test: ["tests/scenarios/undelete/skip_test.ts", "a re-created namespace waits"],
   },
   "a stale UID skips the wait": {

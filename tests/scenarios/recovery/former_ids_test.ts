@@ -87,6 +87,19 @@ movedTest("the recovery point stays after a restart while its server is down", a
   assertEquals(rig.advised(), offered);
 });
 
+movedTest(
+  "the ID before a move is remembered if the new server is lost at the switch",
+  async (rig, middle) => {
+    await copyOf(rig, "orders", "nightly");
+    rig.world.cloud.configure({ latencyMs: 200 });
+    await rig.begin({ kind: "Move" }, "Finishing");
+    rig.server("c").lose();
+    await rig.waits();
+    assertEquals(rig.status().providerId, idOnServer(middle, "c"));
+    assertEquals(dashboardList(rig), ["orders", "  nightly"]);
+  },
+);
+
 movedTest("a copy from between two moves is not overwritten by mistake after a rename", async (rig) => {
   const { world } = rig;
   await copyOf(rig, "orders", "nightly");
