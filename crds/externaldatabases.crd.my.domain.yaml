@@ -1270,14 +1270,6 @@ spec:
                       description: ID that an imported database had before its first move or recovery.
                       type: string
                       maxLength: 253
-                    formerProviderIds:
-                      description: IDs that an imported database had between firstProviderId and providerId, oldest first.
-                      maxItems: 8
-                      type: array
-                      items:
-                        type: string
-                        maxLength: 253
-                      x-kubernetes-list-type: atomic
                     repointingTo:
                       description: ID of the database that the resource is switching to after a change to spec.providerId.
                       type: string
@@ -1301,6 +1293,10 @@ spec:
                       type: integer
                       minimum: 0
                       format: int32
+                    sourceFirstId:
+                      description: If copySource is an imported database, the ID that it had before any move or recovery.
+                      type: string
+                      maxLength: 253
                     copySource:
                       description: The source of the copy in spec.restoreFrom.database. It is fixed before the database is created, so a retry never copies a different one. Unset if this resource took back a copy that already existed.
                       type: object

@@ -68,6 +68,12 @@ export function recordedFirstId({ status }: ExternalDatabase): FirstId | undefin
   return status?.providerId ? asFirstId(status.internal?.firstProviderId ?? status.providerId) : undefined;
 }
 
+/** Returns the identity of the database that a resource was copied from, if its status has a source. */
+export function sourceFirstIdOf({ status }: ExternalDatabase): FirstId | undefined {
+  const { copySource, sourceFirstId } = status?.internal ?? {};
+  return copySource && asFirstId(sourceFirstId ?? copySource.providerId);
+}
+
 /** Returns a text that is equal for all first IDs of one database. The keys in the bucket are made from it. */
 export function lastingId(id: FirstId): string {
   return GENERATED_NAME.test(id) ? idOnServer(id, "") : id;
@@ -88,9 +94,8 @@ export function recordsDatabase(
 
 /** Returns the IDs that a resource's status has for its database. */
 export function recordedIds({ status }: ExternalDatabase): RecordedIds {
-  const { firstProviderId, formerProviderIds = [] } = status?.internal ?? {};
-  const otherIds = firstProviderId === undefined ? undefined : [firstProviderId, ...formerProviderIds];
-  return { providerId: status?.providerId, otherIds };
+  const first = status?.internal?.firstProviderId;
+  return { providerId: status?.providerId, otherIds: first === undefined ? [] : [first] };
 }
 
 /**

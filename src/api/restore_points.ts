@@ -7,7 +7,14 @@
 import { copyRequestOf } from "./copy_request.ts";
 import { placeOfPoint } from "./listed_points.ts";
 import type { ListedPoint } from "./point_schema.ts";
-import { asFirstId, hasHadId, isSameDatabase, recordedFirstId, recordedIds } from "./provider_id.ts";
+import {
+  asFirstId,
+  hasHadId,
+  isSameDatabase,
+  recordedFirstId,
+  recordedIds,
+  sourceFirstIdOf,
+} from "./provider_id.ts";
 import type { ExternalDatabase } from "./schema.ts";
 import type { IntentOf, TransferIntent } from "./transfer_request.ts";
 
@@ -40,10 +47,7 @@ export function restorePointsOf(
       ? { kind: "Undo", point: point.name }
       : { kind: "Restore", point: point.name },
   }));
-  const copies = resources.filter((each) =>
-    isCopyOf(each, object) && !hasOtherSource(each, object, resources)
-  );
-  const points = [...copies.map(asRestorePoint), ...listed];
+  const points = [...resources.filter((each) => isCopyOf(each, object)).map(asRestorePoint), ...listed];
   // The status has whole seconds, and lists the oldest first.
   return points.reverse().sort((a, b) => Date.parse(b.dataTime) - Date.parse(a.dataTime));
 }
@@ -82,20 +86,8 @@ export function isCopyOf(copy: ExternalDatabase, object: ExternalDatabase): bool
   if (source === undefined || uid === metadata.uid) return false;
   if (namespace !== metadata.namespace || (source.namespace ?? namespace) !== namespace) return false;
   const sourceId = copy.status?.internal?.copySource?.providerId;
-  return source.name === metadata.name || hasHadId(recordedIds(object), sourceId) ||
+  return source.name === metadata.name || hasHadId(recordedIds(object), sourceFirstIdOf(copy)) ||
     hasHadId({ providerId: status?.lostProviderId }, sourceId);
-}
-
-/** Returns whether a copy is from another resource's database. Two imports can have had the same ID. */
-function hasOtherSource(
-  copy: ExternalDatabase,
-  object: ExternalDatabase,
-  resources: readonly ExternalDatabase[],
-): boolean {
-  const { uid, providerId } = copy.status?.internal?.copySource ?? {};
-  const source = resources.find(({ metadata }) => metadata.uid === uid);
-  if (source === undefined || uid === object.metadata.uid) return false;
-  return source.status?.providerId !== object.status?.providerId && hasHadId(recordedIds(source), providerId);
 }
 
 /** Returns the time that a copy's data is from or, until that is known, when the copy was requested. */

@@ -238,9 +238,6 @@ const bindingSchema = z.object({
 /** What the status records about a connection Secret. */
 export type Binding = z.infer<typeof bindingSchema>;
 
-/** The limit of `formerProviderIds`. A database's record has as many of its moves. */
-export const MAX_FORMER_IDS = 8;
-
 const internalStatusSchema = z.object({
   resourceUid: z.string().max(253).optional().describe(
     "UID of the resource that recorded providerId. Set as soon as provisioning starts, after which the class cannot change. It differs from metadata.uid after a restore from a backup.",
@@ -260,9 +257,6 @@ const internalStatusSchema = z.object({
   firstProviderId: z.string().max(253).optional().describe(
     "ID that an imported database had before its first move or recovery.",
   ),
-  formerProviderIds: z.array(z.string().max(253)).max(MAX_FORMER_IDS).optional().describe(
-    "IDs that an imported database had between firstProviderId and providerId, oldest first.",
-  ),
   repointingTo: z.string().max(253).optional().describe(
     "ID of the database that the resource is switching to after a change to spec.providerId.",
   ),
@@ -278,6 +272,9 @@ const internalStatusSchema = z.object({
   ),
   provisioningFailures: z.int32().min(0).optional().describe(
     "Number of consecutive databases that failed before becoming available.",
+  ),
+  sourceFirstId: z.string().max(253).optional().describe(
+    "If copySource is an imported database, the ID that it had before any move or recovery.",
   ),
   copySource: sourceSchema.optional().describe(
     "The source of the copy in spec.restoreFrom.database. It is fixed before the database is created, so a retry never copies a different one. Unset if this resource took back a copy that already existed.",

@@ -1435,12 +1435,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "an import's data from between two moves is passed over while its server is down": {
     file: "src/resource/queries/recovery_point.ts",
-    edit: ["hasHadId(recordedIds(object), id)", "false"],
+    edit: ["idOnServer(own, serverOf(id)) === id", "false"],
     test: [FORMER_IDS, "the recovery point stays"],
   },
-  "the status forgets where an import has been": {
+  "a copy knows only where its source was": {
     file: "src/api/provider_id.ts",
-    edit: ["[firstProviderId, ...formerProviderIds]", "[firstProviderId]"],
+    edit: ["sourceFirstId ?? ", ""],
     test: [FORMER_IDS, "not overwritten by mistake"],
   },
   "a reused ID skips two imports": {
@@ -1448,9 +1448,9 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["matches.every(", "matches.some("],
     test: [FORMER_IDS, "a reused ID skips only"],
   },
-  "a reused ID makes another import's copy a restore point": {
-    file: "src/api/restore_points.ts",
-    edit: ["!hasOtherSource(each, object, resources)", "true"],
-    test: [FORMER_IDS, "another's copies"],
+  "a stale annotation skips the import that had the ID before": {
+    file: "src/resource/model/skips.ts",
+    edit: ["TAG.skipped in database.tags", "false"],
+    test: [FORMER_IDS, "after the other is dropped"],
   },
 };

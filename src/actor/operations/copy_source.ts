@@ -7,7 +7,15 @@ import type { ProviderClient } from "../../account/calls/client.ts";
 import { TAG } from "../../api/constants.ts";
 import { pointsByPlace } from "../../api/listed_points.ts";
 import { backupIdOf } from "../../api/point_names.ts";
-import { hasHadId, recordedIds } from "../../api/provider_id.ts";
+import {
+  type FirstId,
+  firstIdOf,
+  hasHadId,
+  isImportId,
+  isSameDatabase,
+  recordedFirstId,
+  sourceFirstIdOf,
+} from "../../api/provider_id.ts";
 import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema.ts";
 import type { TransferSource } from "../../api/transfer.ts";
 import type { Backup } from "../../backups/manifest.ts";
@@ -61,7 +69,7 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const isAuthorized = () => mayCopy(object, namespace.labels, key, account?.spec());
   requirePermitted(object, key, source, isAuthorized);
   const record = { ...recordOf(source), ...(point && keptDataOf(run, source, point)) };
-  requireSameSource(object, record, recordedIds(source).otherIds);
+  requireSameSource(object, record, recordedFirstId(source));
   return { ...await readSourceDatabase(run, record), isAuthorized, record };
 }
 
@@ -94,6 +102,11 @@ export function findLeftBehind(
 
 function unavailable(name: string): OperationError {
   return new OperationError("busy", `The database of ${name} is not available yet`);
+}
+
+/** Returns `status.internal.sourceFirstId` for a copy of this database. Only an import needs it. */
+export function firstIdToRecord(source: CopySource["database"]): FirstId | undefined {
+  return isImportId(source.id) ? firstIdOf(source) : undefined;
 }
 
 /** Returns what the status records about a source. Throws `busy` if it has no database. */
@@ -154,11 +167,12 @@ function requirePermitted(
 function requireSameSource(
   object: ExternalDatabase,
   { name, uid, providerId }: CopySource["record"],
-  otherIds?: readonly string[],
+  firstId?: FirstId,
 ): void {
   const earlier = object.status?.internal?.copySource;
   const isRecorded = earlier?.name === name || (earlier && object.status?.providerId !== undefined);
-  const isSame = hasHadId({ providerId, otherIds }, earlier?.providerId);
+  const isSame = hasHadId({ providerId }, earlier?.providerId) ||
+    isSameDatabase(firstId, sourceFirstIdOf(object));
   if (isRecorded && (earlier.uid !== uid || !isSame)) {
     throw notAllowed(
       `The copy began with database ${quote(earlier.providerId)} of ${earlier.name}, which is no longer ` +

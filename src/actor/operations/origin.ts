@@ -18,7 +18,7 @@ import { requireUnchanged } from "../guarded_mutation.ts";
 import { precondition } from "../preconditions.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { notAllowed, tenancyIn } from "./authorize.ts";
-import { type CopySource, readSource } from "./copy_source.ts";
+import { type CopySource, firstIdToRecord, readSource } from "./copy_source.ts";
 
 /** A snapshot or database that the resource is authorized to start from. */
 export interface Origin {
@@ -45,9 +45,10 @@ export async function checkOrigin(
   if (restoreFrom.snapshot !== undefined) return await checkSnapshot(run, restoreFrom.snapshot, namespace);
   const { database, record, isAuthorized } = await checkCopy(run, namespace);
   const { object } = requireUnchanged(run);
+  const internal = { copySource: record, sourceFirstId: firstIdToRecord(database) };
   precondition(
     "resourceExists",
-    await new StatusWriter(run).patch(object, { copiedFrom: undefined, internal: { copySource: record } }),
+    await new StatusWriter(run).patch(object, { copiedFrom: undefined, internal }),
   );
   const { id, identifier, engine, version, sizeGb, tags } = database;
   const copyFrom = { id, identifier, engine, version, sizeGb, tags, time: restoreFrom.time };

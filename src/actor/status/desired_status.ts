@@ -6,17 +6,15 @@
 import { ANNOTATION, MAX_CONDITION_MESSAGE, TAG } from "../../api/constants.ts";
 import { withPoints } from "../../api/listed_points.ts";
 import { outdatedCrdMessage } from "../../api/dropped_fields.ts";
-import { type FirstId, firstIdOf } from "../../api/provider_id.ts";
 import { offersRecovery } from "../../api/restore_points.ts";
-import {
-  type Condition,
-  type ExternalDatabase,
-  type ExternalDatabaseStatus,
-  type InternalStatus,
-  MAX_FORMER_IDS,
+import type {
+  Condition,
+  ExternalDatabase,
+  ExternalDatabaseStatus,
+  InternalStatus,
 } from "../../api/schema.ts";
 import { MAX_USERS } from "../../api/users.ts";
-import { hasFormerId, movedFrom } from "../../providers/database.ts";
+import { hasFormerId } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { needsUserAction } from "../../resource/conditions/attention.ts";
 import { backedUp } from "../../resource/conditions/backups.ts";
@@ -192,30 +190,11 @@ export function earlierIds(object: ExternalDatabase, database: Database): Intern
   const requested = requestedId(object);
   const isOwnName = object.status?.providerId === undefined && requested === database.databaseName;
   const isOutdated = name !== undefined && (isOwnName || hasFormerId(database, requested));
-  const firstId = TAG.firstId in database.tags ? firstIdOf(database) : undefined;
+  const firstProviderId = database.tags[TAG.firstId];
   return {
-    ...importIds(object, firstId, movedFrom(database)),
+    ...(firstProviderId !== object.status?.internal?.firstProviderId && { firstProviderId }),
     ...(isOutdated && { resolvedProviderId: { name, id: database.id } }),
   };
-}
-
-/**
- * Returns the notes for an import that has left the IDs in `left`. Without `firstProviderId`, the database is not an
- * import that has changed servers, and the notes about an earlier database are removed.
- */
-export function importIds(
-  { status }: ExternalDatabase,
-  firstProviderId: FirstId | undefined,
-  left: readonly string[],
-): InternalStatus {
-  const noted = status?.internal ?? {};
-  if (firstProviderId === undefined) {
-    return noted.firstProviderId === undefined ? {} : { firstProviderId, formerProviderIds: undefined };
-  }
-  // A recovery starts a new record, after which only the status knows the earlier moves.
-  const earlier = noted.firstProviderId === firstProviderId ? noted.formerProviderIds ?? [] : [];
-  const ids = [...earlier.filter((id) => !left.includes(id)), ...left].filter((id) => id !== firstProviderId);
-  return { firstProviderId, formerProviderIds: ids.length > 0 ? ids.slice(-MAX_FORMER_IDS) : undefined };
 }
 
 /** Publishes what the provider reports about the database. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { hasHadId } from "../../api/provider_id.ts";
+import { asFirstId, type FirstId, lastingId } from "../../api/provider_id.ts";
 import { needsUserAction, primaryCondition } from "../../resource/conditions/attention.ts";
 
 /** The cause that a condition gives. */
@@ -45,8 +45,8 @@ export interface FleetRow {
   readonly message: string;
   readonly endpoint?: string | undefined;
   readonly providerId?: string | undefined;
-  /** The earlier IDs of an import that has changed servers. */
-  readonly otherIds?: readonly string[] | undefined;
+  /** Set if it differs from `providerId`. */
+  readonly firstId?: FirstId | undefined;
   /** The database that this one is a copy of. */
   readonly source?: CopySource | undefined;
   /** Whether the dashboard's list shows this copy under its source. */
@@ -63,15 +63,13 @@ export interface CopySource {
   readonly namespace: string;
   readonly name: string;
   readonly providerId: string;
+  /** Set if it differs from `providerId`. */
+  readonly firstId?: FirstId | undefined;
 }
 
-/** Returns the row of a copy's source, also after a move or a rename. */
-export function findSource(source: CopySource, rows: readonly FleetRow[]): FleetRow | undefined {
-  const matches = rows.filter((row) =>
-    row.namespace === source.namespace && hasHadId(row, source.providerId)
-  );
-  // Two imports can have had the same ID.
-  return matches.find(({ name }) => name === source.name) ?? matches[0];
+/** Returns a key that is equal for a copy's source and for the row of that source, also after a move or a rename. */
+export function sourceKey({ namespace, providerId = "", firstId }: CopySource | FleetRow): string {
+  return `${namespace}/${lastingId(firstId ?? asFirstId(providerId))}`;
 }
 
 /** A database whose resource no longer exists. */

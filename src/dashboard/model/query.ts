@@ -3,18 +3,9 @@
  *
  * @module
  */
-import { type RecordedIds } from "../../api/provider_id.ts";
 import { isIn } from "../../statechart/path.ts";
 import type { DatabaseList } from "./responses.ts";
-import {
-  backupStanding,
-  compare,
-  type CopySource,
-  findSource,
-  type FleetRow,
-  type KeptRow,
-  rowCondition,
-} from "./fleet.ts";
+import { backupStanding, compare, type FleetRow, type KeptRow, rowCondition, sourceKey } from "./fleet.ts";
 import { healthOf, isProblem } from "./health.ts";
 
 /** Default page size. */
@@ -131,12 +122,8 @@ export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): Flee
 export function nestCopies(rows: readonly FleetRow[]): readonly FleetRow[] {
   const movable = rows.filter((row) => row.source && !isProblem(healthOf(row)));
   if (movable.length === 0) return rows;
-  // A move changes only the server in an ID. Grouping by the rest avoids a search of all rows for each copy.
-  const withoutServer = ({ providerId = "" }: RecordedIds) => providerId.split("/").at(-1);
-  const candidates = Map.groupBy(rows, withoutServer);
-  const sourceRow = (source: CopySource) => findSource(source, candidates.get(withoutServer(source)) ?? []);
-  const bySource = Map.groupBy(movable, (row) => sourceRow(row.source!));
-  const copiesOf = (row: FleetRow) => bySource.get(row) ?? [];
+  const bySource = Map.groupBy(movable, (row) => sourceKey(row.source!));
+  const copiesOf = (row: FleetRow) => bySource.get(sourceKey(row)) ?? [];
   const nested = new Set(rows.flatMap(copiesOf));
   const placed = new Set<FleetRow>();
   const place = (row: FleetRow) => {

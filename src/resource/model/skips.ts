@@ -50,6 +50,8 @@ export function isNamedAmong(
   if (isNamed(object, database)) return true;
   const entries = skipEntries(object);
   if (entries.length === 0 || !isImportId(database.id)) return false;
+  // The annotation may be meant for a database that this one was chosen over, and that has since been dropped.
+  if (TAG.skipped in database.tags) return false;
   const known = [{ key: keyOf(database), ids: idsOf(database) }, ...idsByKey(earlier)];
   return entries.some((entry) => {
     const matches = known.filter(({ ids }) => hasHadId(ids, entry));

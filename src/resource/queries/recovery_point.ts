@@ -12,9 +12,9 @@ import {
   asFirstId,
   type FirstId,
   firstIdOf,
-  hasHadId,
+  idOnServer,
   recordedFirstId,
-  recordedIds,
+  serverOf,
 } from "../../api/provider_id.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
 import type { Backup } from "../../backups/manifest.ts";
@@ -220,10 +220,13 @@ function movedPoints(ctx: Context, key: string): Point[] {
   });
 }
 
-/** Returns the identity of a database that a move left at `id`, as far as the status tells. */
+/**
+ * Returns the identity of a restore point that the status lists at `id`. The resource's own moves have left it there
+ * if it has the same name as the resource's database. A recovery reads its record before it uses the data.
+ */
 function firstIdInStatus({ object }: Context, id: string): FirstId {
   const own = recordedFirstId(object);
-  return own !== undefined && hasHadId(recordedIds(object), id) ? own : asFirstId(id);
+  return own !== undefined && idOnServer(own, serverOf(id)) === id ? own : asFirstId(id);
 }
 
 function restoredSeries({ view }: Context): SeriesContents[] {

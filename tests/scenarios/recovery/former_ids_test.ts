@@ -4,6 +4,7 @@
  * @module
  */
 import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
 import { idOnServer, serverOf } from "../../../src/api/provider_id.ts";
 import { restorePointsOf } from "../../../src/api/restore_points.ts";
 import { nestCopies } from "../../../src/dashboard/model/query.ts";
@@ -87,19 +88,6 @@ movedTest("the recovery point stays after a restart while its server is down", a
   assertEquals(rig.advised(), offered);
 });
 
-movedTest(
-  "the ID before a move is remembered if the new server is lost at the switch",
-  async (rig, middle) => {
-    await copyOf(rig, "orders", "nightly");
-    rig.world.cloud.configure({ latencyMs: 200 });
-    await rig.begin({ kind: "Move" }, "Finishing");
-    rig.server("c").lose();
-    await rig.waits();
-    assertEquals(rig.status().providerId, idOnServer(middle, "c"));
-    assertEquals(dashboardList(rig), ["orders", "  nightly"]);
-  },
-);
-
 movedTest("a copy from between two moves is not overwritten by mistake after a rename", async (rig) => {
   const { world } = rig;
   await copyOf(rig, "orders", "nightly");
@@ -112,15 +100,18 @@ movedTest("a copy from between two moves is not overwritten by mistake after a r
   assertEquals(rig.transfers.oracle.commits.length, commits);
 });
 
-movedTest("the dashboard keeps a copy under its source after a move and a recovery", async (rig, middle) => {
+movedTest("the dashboard nests a copy after a move, a recovery and a rename", async (rig, middle) => {
   await copyOf(rig, "orders", "nightly");
   const id = await moveTo(rig, "c");
   assertEquals(dashboardList(rig), ["orders", "  nightly"]);
   await backUp(rig);
   drop(rig, id);
   await rig.world.run(2 * SWEEP);
-  assertNotEquals(await rig.recover(), middle);
-  assertEquals(dashboardList(rig), ["orders", "  nightly"]);
+  const providerId = await rig.recover();
+  assertNotEquals(providerId, middle);
+  await rig.world.delete("orders");
+  await provision(rig.world, "shop", { providerId });
+  assertEquals(dashboardList(rig), ["shop", "  nightly"]);
 });
 
 movedTest("a copy is tried again after its source has moved once more", async (rig) => {
@@ -202,17 +193,31 @@ movedTest(
   ["imported"], // A created database does not move while its ID is in the spec.
 );
 
-movedTest("a reused ID skips only the database that has it now", async (rig, middle) => {
+/** Leaves two deleted imports of `orders`. One is at `middle`. Returns the ID of the other, which was there before. */
+async function leaveTwoImports(rig: LossRig, middle: string): Promise<string> {
   const { world } = rig;
   const moved = await moveTo(rig, "c");
+  await provision(world, "other", reuse(rig, middle));
+  await world.delete("other");
   await world.delete("orders");
-  await provision(world, "shop", { providerId: moved });
-  assertEquals(await provision(world, "orders", reuse(rig, middle)), middle);
-  await world.delete("shop");
-  await world.delete("orders");
-  await provision(world, "orders", { providerId: moved });
-  await world.delete("orders");
-  assertEquals(await provisionSkipping(world, middle), moved);
+  const { tags } = world.cloud.get(middle)!;
+  world.cloud.edit(middle, { tags: { ...tags, [TAG.crName]: "orders" } });
+  await world.run(SWEEP);
+  return moved;
+}
+
+movedTest("a reused ID skips only the import that has it now", async (rig, middle) => {
+  const moved = await leaveTwoImports(rig, middle);
+  assertEquals(await provisionSkipping(rig.world, middle), moved);
+}, ["imported"]);
+
+movedTest("a reused ID does not skip one import after the other is dropped", async (rig, middle) => {
+  const moved = await leaveTwoImports(rig, middle);
+  await provisionSkipping(rig.world, middle);
+  drop(rig, middle);
+  await rig.world.run(2 * SWEEP);
+  await rig.world.delete("orders");
+  assertEquals(await provisionSkipping(rig.world, middle), moved);
 }, ["imported"]);
 
 movedTest("a reused ID does not give a database another's copies", async (rig, middle) => {
@@ -222,4 +227,6 @@ movedTest("a reused ID does not give a database another's copies", async (rig, m
   await copyOf(rig, "other", "of-other");
   assertEquals([copiesOf(rig, "orders"), copiesOf(rig, "other")], [["of-orders"], ["of-other"]]);
   assertEquals(dashboardList(rig), ["orders", "  of-orders", "other", "  of-other"]);
+  await rig.world.delete("other");
+  assertEquals(copiesOf(rig, "orders"), ["of-orders"]);
 }, ["imported"]);

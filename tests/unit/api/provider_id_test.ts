@@ -1,9 +1,6 @@
 import { assertEquals } from "@std/assert";
-import { importIds } from "../../../src/actor/status/desired_status.ts";
 import { TAG } from "../../../src/api/constants.ts";
 import { asFirstId, firstIdOf, hasHadId, isSameDatabase } from "../../../src/api/provider_id.ts";
-import { MAX_FORMER_IDS } from "../../../src/api/schema.ts";
-import { buildResource } from "../../support/builders.ts";
 
 const FIRST = asFirstId("a/legacy");
 
@@ -21,16 +18,4 @@ Deno.test("a generated name matches on any server, and an import's name only whe
   };
   assertEquals(serversOf(`db_${"a".repeat(20)}`), ["a", "b", "c"]);
   assertEquals(serversOf("legacy"), ["a", "b"]);
-});
-
-Deno.test("the status keeps an import's latest IDs, and gives none of them to another database", () => {
-  const formerProviderIds = Array.from({ length: MAX_FORMER_IDS }, (_, server) => `${server}/legacy`);
-  const object = buildResource({ status: { internal: { firstProviderId: FIRST, formerProviderIds } } });
-  const latest = [...formerProviderIds.slice(1), "b/legacy"];
-  assertEquals(importIds(object, FIRST, ["b/legacy"]).formerProviderIds, latest);
-  assertEquals(importIds(object, asFirstId("a/other"), ["b/other"]).formerProviderIds, ["b/other"]);
-  assertEquals(importIds(object, undefined, []), {
-    firstProviderId: undefined,
-    formerProviderIds: undefined,
-  });
 });

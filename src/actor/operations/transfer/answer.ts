@@ -189,7 +189,7 @@ async function acceptScheduled(run: OperationRun): Promise<void> {
 /** A copy has no request to refuse. Whatever is in its way is reported as a condition, and tried again. */
 async function acceptCopy(run: OperationRun): Promise<void> {
   const { env, ctx } = run;
-  const { source, targets: [target] } = await findEnds(run, { kind: "Copy" });
+  const { source, sourceFirstId, targets: [target] } = await findEnds(run, { kind: "Copy" });
   const time = timestamp(env.clock);
   const request = requestIdOf(`${ctx.object.metadata.uid} ${target} ${time}`);
   const first = {
@@ -202,8 +202,9 @@ async function acceptCopy(run: OperationRun): Promise<void> {
   const { attempt } = await onTarget(run, first, (target, options) => target.accept(0, options));
   requireUnchanged(run);
   const transfer: OpenTransfer = { ...first, attempt, phase: "Queued", failures: 0, time };
+  const internal = { copySource: source, sourceFirstId };
   // The whole status is written, because that also marks an edit or a reconcile request as handled.
-  await new StatusWriter(run).publish({ transfer, copiedFrom: undefined, internal: { copySource: source } });
+  await new StatusWriter(run).publish({ transfer, copiedFrom: undefined, internal });
   emitStarted(run, transfer);
 }
 

@@ -20,7 +20,6 @@ import { transferOf } from "../../../resource/queries/transfer.ts";
 import { isGone } from "../../../resource/view.ts";
 import { classifyTransfer } from "../../../statechart/transfer/events.ts";
 import type { OperationRun } from "../../env.ts";
-import { importIds } from "../../status/desired_status.ts";
 import { readById, storeRead } from "../../requests.ts";
 import { replacedStatus } from "../../status/replaced_status.ts";
 import { recordRestored } from "../skips.ts";
@@ -104,14 +103,12 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
 }
 
 /** Returns the notes that tie a moved import to its backups and its manifest, even if the new server is already lost. */
-function followImport(
-  object: ExternalDatabase,
-  { kind, source, target: id }: OpenTransfer,
-): ExternalDatabaseStatus {
+function followImport(object: ExternalDatabase, { kind, target: id }: OpenTransfer): ExternalDatabaseStatus {
   if (kind !== "Move" || !isImportId(id)) return {};
   const name = requestedId(object) === object.status?.providerId ? object.spec.providerId : undefined;
-  const ids = importIds(object, recordedFirstId(object), [source.providerId]);
-  return { internal: { ...ids, ...(name && { resolvedProviderId: { name, id } }) } };
+  return {
+    internal: { firstProviderId: recordedFirstId(object), ...(name && { resolvedProviderId: { name, id } }) },
+  };
 }
 
 /** Returns what the status says about the origin of the data that a restore or a recovery has committed. */

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { type FirstId } from "../../../api/provider_id.ts";
 import type { ProviderClient } from "../../../account/calls/client.ts";
 import type { TransferSource } from "../../../api/transfer.ts";
 import type { TransferIntent } from "../../../api/transfer_request.ts";
@@ -20,7 +21,7 @@ import type { OperationRun } from "../../env.ts";
 import { precondition } from "../../preconditions.ts";
 import { readRecorded } from "../../requests.ts";
 import { authorizeNamespace } from "../authorize.ts";
-import { jobsOf } from "../copy_source.ts";
+import { firstIdToRecord, jobsOf } from "../copy_source.ts";
 import { checkCopy } from "../origin.ts";
 import { openBackup, type OpenedBackup } from "./bucket.ts";
 import { findPoint } from "./point.ts";
@@ -29,6 +30,8 @@ import { planRecovery } from "./recovery.ts";
 /** What a transfer can join. */
 export interface Ends {
   readonly source: TransferSource;
+  /** Set for a copy of an import. */
+  readonly sourceFirstId?: FirstId | undefined;
   /** The client of the provider account that holds the source. */
   readonly client: ProviderClient;
   /** Returns whether the source's class still allows the transfer. */
@@ -75,10 +78,11 @@ export async function findEnds(run: OperationRun, intent: Intent): Promise<Ends>
   if (intent.kind !== "Undo") jobsOf(run); // Refuse before anything is created.
   switch (intent.kind) {
     case "Copy": {
-      const { record, client, isAuthorized, backup } = await checkCopy(run, namespace);
+      const { record, database, client, isAuthorized, backup } = await checkCopy(run, namespace);
       return {
         ...own,
         source: record,
+        sourceFirstId: firstIdToRecord(database),
         client,
         isAuthorized,
         backup: backup && await openBackup(run, backup),

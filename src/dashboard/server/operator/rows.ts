@@ -4,7 +4,7 @@
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
-import { recordedIds } from "../../../api/provider_id.ts";
+import { type FirstId, recordedFirstId, sourceFirstIdOf } from "../../../api/provider_id.ts";
 import type { Condition } from "../../../api/schema.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { statePathOf } from "../../../statechart/snapshot.ts";
@@ -35,6 +35,7 @@ export function fleetRows(
 /** Returns the row for one resource. */
 export function toRow(runner: RunnerView, clock: Clock): FleetRow {
   const { metadata, spec, status } = runner.object;
+  const providerId = optionalText(status?.providerId);
   const replaced = replacementOf(runner);
   return {
     namespace: metadata.namespace,
@@ -50,13 +51,21 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
     className: optionalText(spec?.className) ?? optionalText(status?.className),
     ...rowConditions(runner),
     endpoint: optionalText(status?.endpoint),
-    providerId: optionalText(status?.providerId),
-    otherIds: recordedIds(runner.object).otherIds,
+    providerId,
+    ...differingFirstId(recordedFirstId(runner.object), providerId),
     source: sourceOf(runner),
     ...(replaced && { replaced }),
     createdAt: metadata.creationTimestamp,
     nextTryAt: runner.wakeAt < Infinity ? wallTime(runner.wakeAt, clock) : undefined,
   };
+}
+
+/** Omits a first ID that repeats `providerId`, to keep rows small. */
+function differingFirstId(
+  firstId: FirstId | undefined,
+  providerId: string | undefined,
+): Pick<FleetRow, "firstId"> {
+  return firstId === providerId ? {} : { firstId };
 }
 
 function rowConditions(
@@ -101,7 +110,8 @@ export function sourceOf({ object }: RunnerView): CopySource | undefined {
   const source = object.status?.internal?.copySource;
   if (!source) return undefined;
   const [namespace = "", name = ""] = text(source.name).split("/");
-  return { namespace, name, providerId: text(source.providerId) };
+  const providerId = text(source.providerId);
+  return { namespace, name, providerId, ...differingFirstId(sourceFirstIdOf(object), providerId) };
 }
 
 /** Returns the ID of the last lost database and the time it was replaced, from the resource's status. */

@@ -15,7 +15,7 @@ import type { Phase } from "../../../controller/leader_runner.ts";
 import { excerptOf } from "../api/snapshot.ts";
 import type { AccountSummary, DatabaseDetail, Excerpt } from "../../model/responses.ts";
 import type { FleetView, OperatorSummary } from "../api/view.ts";
-import { findSource, type FleetRow } from "../../model/fleet.ts";
+import { type FleetRow, sourceKey } from "../../model/fleet.ts";
 import { detailOf } from "./detail.ts";
 import { activityOf, databaseRow, fleetRows, keptRows, sourceOf, toRow, wallTime } from "./rows.ts";
 
@@ -76,7 +76,7 @@ function otherCopiesOf(
 ): Excerpt<FleetRow> {
   const copies = supervisor.runners.filter((runner) => {
     const source = sourceOf(runner);
-    return source !== undefined && findSource(source, [row]) === row && !isCopyOf(runner.object, object);
+    return source !== undefined && sourceKey(source) === sourceKey(row) && !isCopyOf(runner.object, object);
   });
   return excerptOf(Array.from(copies, (runner) => toRow(runner, clock)));
 }
