@@ -1443,6 +1443,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["sourceFirstId ?? ", ""],
     test: [FORMER_IDS, "not overwritten by mistake"],
   },
+  "a restore in a lost cluster hides the backups from a database that started empty": {
+    file: "src/resource/queries/skips.ts",
+    edit: [" || wasRestoredElsewhere(ctx, lost)", ""],
+    test: ["tests/scenarios/recovery/skip_backups_test.ts", "after a second empty start"],
+  },
   "a reused ID skips two imports": {
     file: "src/resource/model/skips.ts",
     edit: ["matches.every(", "matches.some("],

@@ -126,9 +126,17 @@ export function lateLostDatabases(ctx: Context): readonly LostDatabase[] {
   const { object } = ctx;
   if (!reportsLostDatabases(object)) return [];
   const situation = situationOf(ctx);
-  return situation.lost.filter((lost) =>
-    !isSkipped(lost, situation) && !isRestoredOrReplaced(lost) && !hasRecreated(object, lost)
-  );
+  return situation.lost.filter((lost) => {
+    if (isSkipped(lost, situation) || hasRecreated(object, lost)) return false;
+    return !isRestoredOrReplaced(lost) || wasRestoredElsewhere(ctx, lost);
+  });
+}
+
+/** Returns whether a lost database was last restored before the resource's database existed, and so into another one. */
+function wasRestoredElsewhere(ctx: Context, { series }: LostDatabase): boolean {
+  const restoredAt = lastRestoreTime(series);
+  const database = presentDatabase(ctx);
+  return restoredAt > 0 && database !== undefined && restoredAt < Date.parse(database.createdAt);
 }
 
 /** Returns whether a resource that has a database must still report earlier data, or record a skip. */

@@ -141,6 +141,25 @@ for (const loss of ["lose", "loseAll"] as const) {
   );
 }
 
+for (const [how, answer] of Object.entries(ANSWERS)) {
+  skipTest(
+    `after a second empty start, a backup that the lost cluster had restored is reported until it is ${how}`,
+    async (rig, backup) => {
+      const { world, jobs } = rig;
+      jobs.fate = () => [rig.status().internal?.scheduledTransfer ? "fails" : "succeeds", 2_000];
+      await startEmptyAndReport(rig);
+      await follow(rig, world.message("orders"));
+      await world.run(SWEEP);
+      rig.server(rig.status().providerId!).lose();
+      await startEmptyAndReport(rig);
+      assertNotMatch(await exitsWith(1, rig), /\brm\b/);
+      await answer(rig, backup);
+      await world.available("orders");
+      await exitsWith(0, rig);
+    },
+  );
+}
+
 skipTest(
   "a skip ends the wait of a resource whose providerId has only the lost database's name",
   async (rig) => {
