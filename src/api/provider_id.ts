@@ -79,7 +79,7 @@ export function lastingId(id: FirstId): string {
   return GENERATED_NAME.test(id) ? idOnServer(id, "") : id;
 }
 
-/** Returns whether two identities are known, and are those of one database. */
+/** Returns whether two first IDs belong to the same database. Returns false if either is undefined. */
 export function isSameDatabase(a: FirstId | undefined, b: FirstId | undefined): boolean {
   return a !== undefined && b !== undefined && (a === b || lastingId(a) === lastingId(b));
 }

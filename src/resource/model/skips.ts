@@ -50,7 +50,8 @@ export function isNamedAmong(
   if (isNamed(object, database)) return true;
   const entries = skipEntries(object);
   if (entries.length === 0 || !isImportId(database.id)) return false;
-  // The annotation may be meant for a database that this one was chosen over, and that has since been dropped.
+  // This tag shows that a user skipped another database to get this import. The annotation may still mean
+  // the other database, even if that has been dropped since.
   if (TAG.skipped in database.tags) return false;
   const known = [{ key: keyOf(database), ids: idsOf(database) }, ...idsByKey(earlier)];
   return entries.some((entry) => {
@@ -63,7 +64,7 @@ export function isNamedAmong(
 function idsByKey({ predecessors, lost }: EarlierDatabases): { key: string; ids: RecordedIds }[] {
   const inRecords = predecessors.flatMap((each) => [
     { key: keyOf(each), ids: idsOf(each.database ?? each) },
-    // A database that a move left behind also knows where the data went.
+    // After a move, the old database's record has the ID on the new server.
     { key: keyOf(each), ids: { providerId: movedTo(each.database ?? {}) } },
   ]);
   const backups = lost.flatMap(({ series }) => series).flatMap(({ backups }) => backups);

@@ -44,7 +44,7 @@ export type NewestData = PointChoice | { readonly outcome: "unknown" };
 
 /** The keys of the databases whose data a resource may want. */
 interface Candidates {
-  /** The database whose timelines order the history. Unset if there is no candidate at all. */
+  /** The database that the resource most likely wants. Only its timelines are compared. Unset if there is none. */
   readonly main: string | undefined;
   /** Other databases with the same name. Their points compete with the main database's by time alone. */
   readonly alternatives: readonly string[];
@@ -92,7 +92,7 @@ function keysOf(ctx: Context): string[] {
   return [...lostBackups(ctx), ...unreadable].map(({ databaseKey }) => databaseKey);
 }
 
-/** Takes keys in order of preference. They may repeat. */
+/** Makes the first key the main database, and the other keys its alternatives. Repeated keys count once. */
 function candidatesFrom(keys: readonly string[]): Candidates {
   const [main, ...alternatives] = new Set(keys);
   return { main, alternatives };

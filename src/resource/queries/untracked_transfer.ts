@@ -51,7 +51,7 @@ function mayEndUntracked(ctx: Context, database: Database): boolean {
   if (cache.invalid) return false;
   const hasManagedDatabase = providerId !== undefined && !internal?.observeOnly;
   if (!hasManagedDatabase || openTransfer(object) !== undefined) return false;
-  // After a complete move, the resource only follows the database to its new ID, which needs no ownership.
+  // If the move is complete, all that remains is to write the new ID to the status. That needs no ownership.
   if (isLeftBehind(database)) return true;
   return !isObserveOnly(object) && ownership(ctx, database) === "ours";
 }
