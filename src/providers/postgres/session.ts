@@ -65,6 +65,7 @@ const SETTINGS = [
   `${STORE}.direct=on`,
   `idle_session_timeout=${IDLE_SECONDS * 1_000}`,
   "search_path=pg_catalog",
+  "quote_all_identifiers=off",
   "role=none",
   "lock_timeout=500", // A tenant can hold the catalog rows of its role and its database for as long as it likes.
   "client_min_messages=error",

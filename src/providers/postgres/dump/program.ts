@@ -64,6 +64,7 @@ const SETTINGS = [
   ...KEEPALIVES.map((setting) => `tcp_${setting}`),
   TCP_TIMEOUT,
   "search_path=pg_catalog",
+  "quote_all_identifiers=off", // The source and the target must spell a name alike, or its grants are lost.
   "role=none",
   "statement_timeout=0",
   "lock_timeout=0",
