@@ -18,7 +18,7 @@ const ONLY_USER = { belongsToAdministrator: true, owned: 4, writable: 4 };
 /** The database has four tables, unless a row says otherwise. */
 const ROLES: Record<"the application's" | "a guest", Record<string, Facts>> = {
   "the application's": {
-    "is a member of the owner": { isMemberOfOwner: true, filtered: 1 },
+    "is a member of the owner": { isMemberOfOwner: true, inheritsFromOwner: true, filtered: 1 },
     "may create tables, and owns more than it only reads": { ...CREATOR, owned: 2, writable: 2, readOnly: 1 },
     "may create schemas, and writes every table": { ...CREATOR, mayCreateSchemas: true, writable: 4 },
     "may create schemas in an empty database": { ...CREATOR, mayCreateSchemas: true, total: 0 },
@@ -41,6 +41,7 @@ for (const [verdict, rows] of Object.entries(ROLES)) {
     Deno.test(`in an import, a role that ${what} is ${verdict}`, () => {
       const role = {
         isMemberOfOwner: false,
+        inheritsFromOwner: false,
         wasGrantedCreate: false,
         mayCreateSchemas: false,
         hasOtherDatabase: false,

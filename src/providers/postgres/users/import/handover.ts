@@ -28,7 +28,7 @@ export function handover(survey: Survey, owner: string): Remedy[] {
   );
   const members = givers.filter(({ isSuperuser }) => !isSuperuser);
   const guests = others.filter((role) =>
-    !role.isApplication && (isNew ? role.tables.owned > 0 : role.hidesTables)
+    !role.isApplication && !role.isAdministrator && (isNew ? role.tables.owned > 0 : role.hidesTables)
   );
   const sharing = guests.length > 0 ? [shareTables(guests, owner)] : [];
   if (givers.length > 0 && survey.obstacles.length > 0) return [heldByObstacles(survey, "works"), ...sharing];
@@ -48,7 +48,12 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
   const handed = `SELECT * FROM objects WHERE owner IN ${among(givers)}${exceptions}`;
   const logins = givers.filter(({ isAdministrator }) => !isAdministrator);
   const administrators = givers.filter(({ isAdministrator }) => isAdministrator);
+  const movable = givers.flatMap((role) => role.movable);
   const steps = [
+    // A table can get its policies between the message and the paste.
+    !movable.some(({ isSecured }) => isSecured) &&
+    `SELECT 'DO $x$BEGIN RAISE ''A table has gained row-level security, so use a current message''; END$x$', 0
+      FROM handed JOIN pg_class ON oid = id WHERE relrowsecurity`,
     // A sequence follows its table, and the new owner of a table needs rights on the schema.
     `SELECT format('ALTER %s %s OWNER TO %s', kind, identity, ${target}),
       CASE type WHEN 'schema' THEN 1 WHEN 'sequence' THEN 3 ELSE 2 END FROM handed`,
@@ -66,7 +71,7 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
       FROM pg_largeobject_metadata WHERE lomowner IN ${among(givers)}`,
   ].filter(Boolean).join(" UNION ALL ");
   const hasDefaults = givers.some((role) => role.hasDefaultPrivileges);
-  const definers = objectsIn(givers.flatMap(({ movable }) => movable).filter(({ isDefiner }) => isDefiner));
+  const definers = objectsIn(movable.filter(({ isDefiner }) => isDefiner));
   return {
     // A new owner of the database could run its code through the objects that an administrator still has.
     needsQueries: administrators.length > 0,
@@ -140,17 +145,22 @@ export function membership(
 
 function shareTables(guests: readonly Holder[], owner: string): Remedy {
   const { SCHEMAS, TABLES, SEQUENCES } = RIGHTS.ReadWrite;
+  const tables = `pg_class WHERE relowner IN ${
+    among(guests)
+  } AND relkind IN ('r', 'p', 'S') AND relpersistence <> 't'`;
+  const toOwner = literal(` TO ${owner}`);
   return {
     sentences: [
       `These roles own tables, but may not be the application's: ${named(guests)}. ` +
-      `The SQL lets ${owner} read and write their present and future tables.`,
+      `The SQL lets ${owner} read and write their present and future tables, and use the schemas of those tables.`,
     ],
     queries: [
-      `SELECT unnest(ARRAY['GRANT USAGE ON SCHEMA ' || relnamespace::regnamespace,
-        CASE relkind WHEN 'S' THEN 'GRANT ${SEQUENCES} ON ' ELSE 'GRANT ${TABLES} ON ' END || oid::regclass])
-        || ${literal(` TO ${owner}`)}
-      FROM pg_class WHERE relowner IN ${among(guests)}
-        AND relkind IN ('r', 'p', 'S') AND relpersistence <> 't'`,
+      // Another role's schema can hold a tool's routines, such as a password lookup.
+      `SELECT 'GRANT USAGE ON SCHEMA ' || oid::regnamespace || ${toOwner} FROM pg_namespace
+        WHERE oid IN (SELECT relnamespace FROM ${tables})
+          AND (nspname = 'public' OR oid NOT IN (SELECT pronamespace FROM pg_proc WHERE prosecdef))`,
+      `SELECT CASE relkind WHEN 'S' THEN 'GRANT ${SEQUENCES} ON ' ELSE 'GRANT ${TABLES} ON ' END || oid::regclass || ${toOwner}
+        FROM ${tables}`,
       grantLater(guests, owner, { SCHEMAS, TABLES, SEQUENCES }),
     ],
   };

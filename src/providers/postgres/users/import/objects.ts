@@ -4,6 +4,7 @@
  * @module
  */
 import type { Session } from "../../session.ts";
+import { IS_CREATED } from "../../usernames.ts";
 import { ADMINISTRATORS, READS_PASSWORDS, WITH_CATALOGS } from "./catalogs.ts";
 import { MAX_NAMES } from "./remedy.ts";
 
@@ -22,6 +23,8 @@ export interface ObjectGroup {
   readonly needsOwner: boolean;
   /** Whether they are password lookups in which no name can resolve to a tenant's object. */
   readonly isSafeLookup: boolean;
+  /** Whether they are tables with row-level security. */
+  readonly isSecured: boolean;
   /** The first few names. */
   readonly names: readonly string[];
   /** The OIDs. They are read only if `isDefiner` or `needsOwner` is true, because no other object can be kept. */
@@ -43,6 +46,13 @@ const INDIRECTLY_LIMITING_TABLES = `SELECT id FROM tables, aclexplode(nullif(acl
     AND NOT pg_has_role(member, owner, 'USAGE')
     AND (owner IN ${ADMINISTRATORS} OR NOT pg_has_role(owner, member, 'USAGE'))`;
 
+/** Selects the tables whose policies limit an old login that has the rights of one of the application's roles. */
+const TABLES_LIMITING_LOGINS = `WITH logins AS MATERIALIZED (SELECT oid AS login FROM pg_roles
+    WHERE rolcanlogin AND oid NOT IN ${ADMINISTRATORS} AND NOT ${IS_CREATED("rolname")}
+      AND EXISTS (SELECT FROM application WHERE pg_has_role(oid, member, 'USAGE')))
+  SELECT id FROM tables, logins
+  WHERE secured AND has_any_column_privilege(login, id, 'SELECT') AND NOT pg_has_role(login, owner, 'USAGE')`;
+
 /** Selects what each view reads. That comes from its stored query, because `pg_depend` omits the system catalogs. */
 const VIEW_SOURCES = `SELECT ev_class AS reader, source[1]::oid
   FROM pg_rewrite, regexp_matches(ev_action, ':relid ([1-9][0-9]*)', 'g') source
@@ -51,6 +61,7 @@ const VIEW_SOURCES = `SELECT ev_class AS reader, source[1]::oid
 /** Selects the limiting tables, foreign tables, views of system catalogs and guests' views, and the views that read any of them. */
 const KEPT_RELATIONS = `WITH RECURSIVE sources AS (${VIEW_SOURCES}), found (id) AS (${LIMITING_TABLES}
     UNION ${INDIRECTLY_LIMITING_TABLES}
+    UNION (${TABLES_LIMITING_LOGINS})
     UNION SELECT id FROM objects WHERE type = 'foreign table'
     UNION SELECT reader FROM sources WHERE source < 16384
     UNION SELECT id FROM objects WHERE type ~ 'view' AND owner NOT IN (TABLE application)
@@ -67,10 +78,10 @@ const NAMES_OTHER_SCHEMA = `EXISTS (SELECT FROM pg_namespace WHERE nspname !~ '^
 
 /**
  * Selects the routines with which a pooler looks up a user's password. Unless `pg_temp` comes last in a `search_path`,
- * a temporary view can take the place of a system catalog.
+ * a temporary view can take the place of a system catalog. A closed schema with tables would go to the tenant.
  */
-const LOOKUPS =
-  `SELECT oid, proconfig @> '{"search_path=pg_catalog, pg_temp"}' AND NOT ${NAMES_OTHER_SCHEMA} AS is_safe
+const LOOKUPS = `SELECT oid, proconfig @> '{"search_path=pg_catalog, pg_temp"}' AND NOT ${NAMES_OTHER_SCHEMA}
+    AND (pronamespace::regnamespace::text = 'public' OR pronamespace IN (TABLE tools)) AS is_safe
   FROM pg_proc p WHERE prosecdef AND proowner IN ${ADMINISTRATORS} AND pronargs > 0 AND ${READS_PASSWORDS}`;
 
 /** Selects the routines of event triggers, in untrusted languages, and of tools. */
@@ -94,12 +105,13 @@ const GROUPS = `${WITH_CATALOGS},
   tools AS (${TOOLS}),
   lookups AS (${LOOKUPS}),
   facts AS MATERIALIZED (SELECT *, ${NEEDS_OWNER} AS needs_owner,
+    (class, id) IN (SELECT class, id FROM tables WHERE secured) AS secured,
     definer AND id IN (SELECT oid FROM lookups WHERE is_safe) AS safe_lookup FROM objects)
 SELECT owner::regrole::text, owner IN ${ADMINISTRATORS} AS "belongsToAdministrator", kind, type,
-  definer AS "isDefiner", needs_owner AS "needsOwner", safe_lookup AS "isSafeLookup",
+  definer AS "isDefiner", needs_owner AS "needsOwner", safe_lookup AS "isSafeLookup", secured AS "isSecured",
   (array_agg(split_part(identity, '(', 1) ORDER BY identity))[:${MAX_NAMES + 1}] AS names,
   coalesce(array_agg(id::text ORDER BY id) FILTER (WHERE definer OR needs_owner), '{}') AS ids
-FROM facts GROUP BY owner, kind, type, definer, needs_owner, safe_lookup ORDER BY definer DESC, names, type`;
+FROM facts GROUP BY owner, kind, type, definer, needs_owner, safe_lookup, secured ORDER BY definer DESC, names, type`;
 
 /** Reads the objects of the session's database. `application` lists the application's roles, quoted for SQL. */
 export function readObjects(inner: Session, application: readonly string[]): Promise<ObjectGroup[]> {

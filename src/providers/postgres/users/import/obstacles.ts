@@ -15,10 +15,9 @@ export function heldByObstacles({ obstacles, isReadable }: Survey, secret: "wait
   const backups = isReadable
     ? "The Secret and the backups do not wait for that."
     : "The Secret does not wait for that. The backups wait, because the owner cannot read every row.";
-  const names = named(objectsIn(obstacles));
   return {
     sentences: [
-      `The import could give the Secret's login an administrator's rights through these objects: ${names}.`,
+      ...causesOf(obstacles),
       `First ask an administrator to make them safe, as described in ${OBSTACLES_GUIDE}.`,
       secret === "waits" ? "The Secret and the backups wait until then." : backups,
     ],
@@ -29,9 +28,18 @@ export function heldByObstacles({ obstacles, isReadable }: Survey, secret: "wait
 export function obstacleWarning({ obstacles, isReadable }: Survey): string | undefined {
   if (obstacles.length === 0) return undefined;
   const backups = isReadable ? "" : "The backups wait, because the owner cannot read every row. ";
-  return "The Secret's login can gain an administrator's rights, as the database's owner could before the import. " +
-    `Ask an administrator to follow ${OBSTACLES_GUIDE}. ${backups}` +
-    `An administrator owns these objects, through which code can run: ${named(objectsIn(obstacles))}.`;
+  return `Ask an administrator to follow ${OBSTACLES_GUIDE}. ${backups}${causesOf(obstacles).join(" ")}`;
+}
+
+function causesOf(obstacles: Survey["obstacles"]): string[] {
+  const byCause = Map.groupBy(
+    obstacles,
+    ({ belongsToAdministrator }) =>
+      belongsToAdministrator
+        ? "The Secret's login can gain an administrator's rights through these objects"
+        : "Row-level security would stop limiting the application if the database's owner got these tables",
+  );
+  return [...byCause].map(([cause, groups]) => `${cause}: ${named(objectsIn(groups))}.`);
 }
 
 /** The caveat for advice that is given without a survey. */

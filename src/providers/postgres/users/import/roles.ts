@@ -19,6 +19,8 @@ export interface TableCounts {
 export interface RoleFacts {
   /** Whether it is the database's owner, a member of the owner, or a superuser. */
   readonly isMemberOfOwner: boolean;
+  /** Whether it has the owner's rights without `SET ROLE`. */
+  readonly inheritsFromOwner: boolean;
   /** Whether it or one of its groups was granted `CREATE` on the database or on the schema `public`. */
   readonly wasGrantedCreate: boolean;
   readonly mayCreateSchemas: boolean;
@@ -32,14 +34,15 @@ export function isApplicationRole(
   role: RoleFacts,
   database: { readonly belongsToAdministrator: boolean },
 ): boolean {
+  // The owner's rights would free the role from the policies that limit it.
+  if (role.tables.filtered > 0 && !role.inheritsFromOwner) return false;
   if (role.isMemberOfOwner || runsMigrations(role)) return true;
   return database.belongsToAdministrator && isOnlyUser(role);
 }
 
 /** A grant of `CREATE` alone is no proof, because analysts and exporters get it for their own tables. */
 function runsMigrations({ wasGrantedCreate, mayCreateSchemas, tables }: RoleFacts): boolean {
-  // The owner's rights would free the role from the policies that limit it.
-  if (!wasGrantedCreate || tables.filtered > 0) return false;
+  if (!wasGrantedCreate) return false;
   if (tables.owned > tables.readOnly) return true;
   const writesEveryTable = tables.writable === tables.total;
   return writesEveryTable && (tables.owned > 0 || mayCreateSchemas);

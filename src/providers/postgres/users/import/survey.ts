@@ -54,12 +54,12 @@ const TABLE_COUNTS = `SELECT count(*) AS total,
   count(*) FILTER (WHERE writes) AS writable,
   count(*) FILTER (WHERE reads AND NOT writes) AS "readOnly",
   count(*) FILTER (WHERE reads AND secured AND owner <> r.oid) AS filtered
-FROM tables, has_table_privilege(r.oid, id, 'SELECT') reads, has_table_privilege(r.oid, id, 'UPDATE') writes`;
+FROM tables, has_any_column_privilege(r.oid, id, 'SELECT') reads, has_table_privilege(r.oid, id, 'UPDATE') writes`;
 
 const ROLES = `${WITH_CATALOGS}
 SELECT quote_ident(rolname) AS name, rolsuper AS "isSuperuser", rolinherit AS inherits,
   r.oid IN ${ADMINISTRATORS} AS "isAdministrator",
-  pg_has_role(r.oid, datdba, 'MEMBER') AS "isMemberOfOwner",
+  pg_has_role(r.oid, datdba, 'MEMBER') AS "isMemberOfOwner", pg_has_role(r.oid, datdba, 'USAGE') AS "inheritsFromOwner",
   EXISTS (SELECT FROM creators WHERE pg_has_role(r.oid, grantee, 'USAGE')) AS "wasGrantedCreate",
   has_database_privilege(r.oid, db.oid, 'CREATE') AS "mayCreateSchemas",
   ${HAS_OTHER_DATABASE} AS "hasOtherDatabase",
@@ -101,7 +101,10 @@ export interface Holder extends RoleRow, Holdings {
 /** Who owns an imported database and its objects. */
 export interface Survey extends DatabaseRow {
   readonly holders: readonly Holder[];
-  /** The objects that would still run code as an administrator after the handover. While there are any, no owner may change. */
+  /**
+   * The objects that would still run code as an administrator after the handover, and the tables whose policies a
+   * handover would switch off. While there are any, no owner may change.
+   */
   readonly obstacles: readonly ObjectGroup[];
   /** The roles, including other tenants', that have routines or views here, and are not the application's. */
   readonly strangers: readonly { readonly name: string }[];
@@ -119,7 +122,10 @@ export async function surveyOf(inner: Session, operator: string): Promise<Survey
     isApplication: application.includes(role.name),
   }));
   const handed = judged.filter(({ isApplication }) => isApplication).flatMap(({ movable }) => movable);
-  const obstacles = objects.filter((group) => runsAsAdministrator(group) && !handed.includes(group));
+  const limitsApplication = ({ isSecured, owner }: ObjectGroup) =>
+    isSecured && owner !== database.owner && application.includes(owner);
+  const obstacles = objects.filter((group) => !handed.includes(group))
+    .filter((group) => runsAsAdministrator(group) || limitsApplication(group));
 
   const keptIds = judged.flatMap(({ kept }) => kept).flatMap(({ ids }) => ids);
   const sessions = await inner.query<SessionFacts & { name: string }>(SESSIONS, [keptIds]);
