@@ -117,9 +117,9 @@ export interface Database {
   readonly handmade?: true | undefined;
   /**
    * Set if the operator did not create the database on its server. The provider then locks it, but refuses to
-   * delete or purge it. The value is the statement with which an administrator drops it.
+   * delete or purge it. The value is a sentence that says how an administrator drops it.
    */
-  readonly dropStatement?: string | undefined;
+  readonly dropAdvice?: string | undefined;
   readonly engine: string;
   readonly version: string;
   /** Size in GiB. */

@@ -62,10 +62,3 @@ export function quoteAll(ids: readonly string[]): string {
 export function shellWord(text: string): string {
   return /^[\w.,/:=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
-
-/** Returns a PostgreSQL dollar quote, such as `$$`, that does not occur in `text`. */
-export function dollarQuoteFor(text: string): string {
-  let delimiter = "$$";
-  while (text.includes(delimiter)) delimiter = `$q${delimiter.slice(1)}`;
-  return delimiter;
-}

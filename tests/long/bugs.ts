@@ -604,9 +604,14 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [ROW_SECURITY, "another role's table"],
   },
   "the statement that suspends the forcing runs a tenant's code": {
-    file: "src/providers/postgres/dump/row_security.ts",
-    edit: ["SET LOCAL search_path=''; ", ""],
+    file: "src/util/pasted_sql.ts",
+    edit: ["SET LOCAL search_path = pg_catalog, pg_temp; ", ""],
     test: [ROW_SECURITY, "the advised statements"],
+  },
+  "a table whose policies limit the application is no obstacle": {
+    file: "src/providers/postgres/users/import/survey.ts",
+    edit: [" || limitsApplication(group)", ""],
+    test: [OBSTACLES, "the obstacles to an import"],
   },
   "a dump's login that cannot be dropped keeps BYPASSRLS": {
     file: "src/providers/postgres/dump/access.ts",

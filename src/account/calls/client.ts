@@ -379,8 +379,8 @@ export class ProviderClient {
   }
 
   /** Drops what a move has left behind, because its successor is being erased. Succeeds if it is already gone. */
-  async purgeLeftBehind({ id, tags, dropStatement }: Database, how: MutationCall): Promise<void> {
-    if (dropStatement !== undefined) return; // Only an administrator drops an import.
+  async purgeLeftBehind({ id, tags, dropAdvice }: Database, how: MutationCall): Promise<void> {
+    if (dropAdvice !== undefined) return; // Only an administrator drops an import.
     const request = { owner: tags[TAG.uid] ?? "" };
     await this.transfer(id, (transfers, o) => transfers.purgeLeftBehind(id, request, o), how).catch(
       (error: unknown) => {

@@ -307,7 +307,7 @@ export class Purger {
   /** Tells the administrator how to drop a database that the operator did not create. A tag prevents a repeat. */
   async #reportDrop(database: Database, purge: Purge, signal: AbortSignal): Promise<string | undefined> {
     const { client, log, resources } = this.#o;
-    const { id, tags, dropStatement } = database;
+    const { id, tags, dropAdvice } = database;
     if (awaitsAdministrator(database)) return undefined;
     const successor = await this.#readSuccessor(database, signal);
     const { keep } = keptUntil({ database, successor });
@@ -316,7 +316,7 @@ export class Purger {
     await client.postponePurge(id, 0, this.#ifUnused(database, purge, signal, successor), reported);
     const note =
       `The recovery window of database ${quote(id)} has ended. It stays locked, because the operator ` +
-      `did not create it. If nothing uses it any more, run this on its server: ${dropStatement}`;
+      `did not create it. ${dropAdvice}`;
     log.log("warn", note, { code: "PurgeBlocked", providerId: id });
     resources.warn("PurgeBlocked", note);
     return undefined;

@@ -98,7 +98,7 @@ export function lock(run: OperationRun): Promise<void> {
       action: "Delete",
       note: `Database ${quote(database.id)} is locked, but logins that the operator did not create keep ` +
         `their access: ${others.map(quote).join(", ")}.` +
-        (locked.dropStatement ? "" : " The purge waits while one of them can write or has a session."),
+        (locked.dropAdvice ? "" : " The purge waits while one of them can write or has a session."),
     });
   });
 }

@@ -216,7 +216,7 @@ const RELEASED: Record<
   locked: {
     reason: "Locked",
     message: (id, database) =>
-      database?.dropStatement
+      database?.dropAdvice
         ? `Locked database ${id}. The operator did not create it, so only an administrator drops it, after ${database.lock?.purgeAt}. To undo the deletion, apply the resource again.`
         : `Locked database ${id}. It will be purged at ${database?.lock?.purgeAt}. To undo the deletion, apply the resource again before then.`,
   },

@@ -101,6 +101,7 @@ async function tellSql(
     address,
   );
   tell(`-- Run this on ${address} as its administrator, and then create the resource from the manifest.`);
+  tell("-- The operator, and later the login in the resource's Secret, get full access to the database.");
   const sqlFor = databaseClass.spec.provider === "postgres" ? postgresImportSql : mysqlImportSql;
   sqlFor(name, user).forEach(tell);
 }

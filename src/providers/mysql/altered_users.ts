@@ -30,7 +30,7 @@ export async function refuseMoved(session: Session, users: readonly string[]): P
   ).catch((error) => isError(error, "forbidden") ? [] : Promise.reject(error));
   if (moved === undefined) return;
   const fix = askToRun(`RENAME USER ${account(moved.user, moved.host)} TO ${account(moved.user)}`);
-  throw altered(moved.user, `It has another host than %. ${fix}`);
+  throw altered(moved.user, `It has another host than %. The SQL lets it log in from any host. ${fix}`);
 }
 
 /** Throws if a chosen name in the record has lost its mark, but still has privileges on the database. */
@@ -46,7 +46,10 @@ export async function refuseUnmarked(
   const mark = Object.entries(usernames).find(([, name]) => unmarked.includes(name));
   if (mark === undefined) return;
   const fix = askToRun(lockedUser(engine, markAccount(mark)));
-  throw altered(mark[1], `The account that marks it as the operator's is missing. ${fix}`);
+  throw altered(
+    mark[1],
+    `The account that marks it as the operator's is missing. With the mark, the tenant gets that user. ${fix}`,
+  );
 }
 
 /** Rethrows the error of a change to a user. Adds a cause and its fix only if the server confirms that cause. */

@@ -76,7 +76,8 @@ export async function checkServer(
     privileges.setupProblem,
     await setupProblem(session, engine, prefix),
     isOn("strict_password_validation") && await validatesPasswords(session) &&
-    `A password validation plugin refuses hashed passwords. ${set("strict_password_validation", "OFF")}`,
+    "A password validation plugin refuses hashed passwords. The SQL lets every user set one, unchecked. " +
+      set("strict_password_validation", "OFF"),
     await charsetProblem(session, options),
   ];
   const warnings = HARMFUL.filter(([name, harmless]) => (variables.get(name) ?? harmless) !== harmless)

@@ -9,10 +9,9 @@ import { printable } from "../classify.ts";
 import type { Database, Problem } from "../provider.ts";
 import { configurationOf, describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
-import { describeLock } from "../sql/undelete.ts";
+import { describeLock, DROP_BY_HAND } from "../sql/undelete.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { type DatabaseRecord, isCreated, MARKER_COLLATION, SCHEMA, userOf } from "./record.ts";
-import { identifier } from "./session.ts";
 import { encodingOf } from "./settings.ts";
 
 /** What the server has under one name: a database, the operator's metadata row (`record`), or both. */
@@ -78,7 +77,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry {
   const database: Database = {
     id: formatId({ ...id, derived: (record ?? id).derived }),
     databaseName: id.name,
-    ...(isHandmade && { handmade: true, dropStatement: `DROP DATABASE ${identifier(id.name)};` }),
+    ...(isHandmade && { handmade: true, dropAdvice: DROP_BY_HAND }),
     engine: origin.engine,
     version: origin.version,
     ...(record === undefined ? withoutRecord(row, origin) : fromRecord(record, standing, row, origin)),

@@ -8,6 +8,7 @@
  */
 import { tryParseJson } from "../../util/json.ts";
 import { printable } from "../classify.ts";
+import { askToRun, REPAIR_GUIDE } from "../sql/servers.ts";
 import type { Writer } from "../sql/undelete.ts";
 import { isError, isStatementError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
@@ -63,7 +64,7 @@ export async function revokeFromTenants(session: Session, server: Revoker, name:
   for (const grant of await withTenancy(session, known.filter((grant) => covers(grant, name)))) {
     const privileges = revocable(grant, grantable);
     const revoked = (grant.isTenant || reachesEveryone(grant)) &&
-      grant.database.replace(/\\(.)/g, "$1") === name &&
+      namesExactly(grant, name) &&
       await session.mutate(`REVOKE ${privileges} ON ${grant.object} FROM ${grant.grantee}`, "cannotRevoke");
     if (!revoked) remaining.push(grant);
   }
@@ -85,7 +86,16 @@ export async function writersOf(
   const isOwn = ({ user, host }: Grant) => own.includes(user) && host === "%";
   return (await knownGrants(session, engine, name))
     .filter((grant) => grant.writes && !isOwn(grant) && !covers(grant, exampleName(prefix)))
-    .map(({ user, object, grantee }) => ({ login: user, fix: `REVOKE ALL ON ${object} FROM ${grantee}` }));
+    .map((grant) => ({ login: grant.user, fix: namesExactly(grant, name) ? revokeOf(grant) : null }));
+}
+
+function namesExactly({ database }: Grant, name: string): boolean {
+  return database.replace(/\\(.)/g, "$1") === name;
+}
+
+/** Returns null for a grant on a table or a routine, whose name a tenant can choose. */
+function revokeOf({ object, grantee }: Grant): string | null {
+  return object.endsWith(".*") ? `REVOKE ALL ON ${object} FROM ${grantee}` : null;
 }
 
 /** Returns whether a user that the operator created is known to be able to write to a database. */
@@ -141,15 +151,17 @@ export async function openImport(
   const others = (await withTenancy(session, users)).filter(({ isTenant }) => !isTenant).map(({ user }) =>
     user
   );
-  return `${describeOpen(open.slice(0, MAX_OPEN_GRANTS), others)};`;
+  return describeOpen(open.slice(0, MAX_OPEN_GRANTS), others);
 }
 
 function describeOpen(open: readonly Grant[], users: readonly string[] = []): string {
   const examples = users.length > 0 ? `, such as any of ${printable(users.join(", "), 2_000)},` : "";
-  const revokes = open.map(({ object, grantee }) => `REVOKE ALL ON ${object} FROM ${grantee}`);
+  const revokes = open.flatMap((grant) => revokeOf(grant) ?? []);
+  const fix = revokes.length > 0
+    ? askToRun(revokes.join("; "))
+    : `Ask an administrator to follow ${REPAIR_GUIDE}#revoke-a-grant-on-mysql.`;
   return `Every tenant has privileges on ${open[0]!.object}. ` +
-    `Other users that need them${examples} must get grants of their own first. ` +
-    `Ask an administrator to run: ${revokes.join("; ")}`;
+    `Other users that need them${examples} must get grants of their own first. ${fix}`;
 }
 
 function reachesEveryone({ user, object, grantee }: Grant): boolean {

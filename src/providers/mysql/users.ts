@@ -327,6 +327,7 @@ export class Users {
         const fix = askToRun(
           sessions.filter((each) => each.isTenant).slice(0, KILLS_PER_FIX).map((each) => `KILL ${each.id}`)
             .join("; "),
+          "unless the server has restarted, which gives these numbers to other sessions",
         );
         throw failure(
           "rejected",

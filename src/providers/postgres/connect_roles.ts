@@ -8,6 +8,7 @@
  */
 import * as z from "zod";
 import { tryParseJson } from "../../util/json.ts";
+import { asciiSql } from "../../util/pasted_sql.ts";
 import { askToRun } from "../sql/servers.ts";
 import type { DatabaseRecord } from "./record.ts";
 import type { Session } from "./session.ts";
@@ -68,7 +69,9 @@ const FIXES_PER_WARNING = 4;
 /** Returns the cause and the fix for a role that is refused for its `search_path`. */
 export function unpinnedWarning({ name, fixes }: UnpinnedRole): string {
   return `The role "${name}" in connectRoles is refused until its search_path is pg_catalog, because a tenant ` +
-    `could otherwise run code as that role. ${askToRun(fixes.slice(0, FIXES_PER_WARNING).join("; "))}`;
+    `could otherwise run code as that role. The SQL changes the path of the role and its members in every ` +
+    "database on the server, so their queries that omit a schema then fail. " +
+    askToRun(asciiSql(fixes.slice(0, FIXES_PER_WARNING).join("; ")));
 }
 
 /** Returns SQL that is true if one of the `roles`, an array, has no grant of its own on the database `d`. */

@@ -166,7 +166,8 @@ export function asTenantError(call: Call, error: unknown): unknown {
   const converted = asProviderError(call, error);
   if (converted === error || call.signal.aborted || !(converted instanceof ProviderError)) return converted;
   const { errorClass } = converted;
-  const message = hbaRefusal(error, "created") ?? converted.message;
+  // The tenant can choose the error's text too, which must not pass for the operator's advice.
+  const message = hbaRefusal(error, "created") ?? `In the database: ${converted.message}`;
   const misleading = errorClass === "unauthorized" || errorClass === "exists";
   const code = converted.code === TIMED_OUT ? TIMED_OUT : "TenantDatabase";
   return new TenantError(misleading ? "rejected" : errorClass, message, { code });

@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { pinnedBlock } from "../../util/pasted_sql.ts";
 import { formatRecord } from "../sql/record.ts";
 import type { DatabaseRecord } from "./record.ts";
 import { IS_CREATED, loginComment } from "./usernames.ts";
@@ -276,6 +277,11 @@ const sessions = (condition: string) =>
 
 /** Returns SQL that follows `=` to match any of these roles. */
 export const among = (roles: readonly string[]) => `ANY(ARRAY[${roles.map(literal).join(", ")}]::name[])`;
+
+/** Returns the SQL with which an administrator terminates the sessions that meet a condition on `pg_stat_activity`. */
+export function endSessionsByHand(condition: string): string {
+  return pinnedBlock(`PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE ${condition}`);
+}
 
 /** Terminates every session in a database, while the SQL `condition` holds. */
 export function endSessionsIn(database: string, condition = "true"): string {

@@ -19,6 +19,7 @@ import {
   type UnlockRequest,
 } from "../provider.ts";
 import { checkState } from "./requests.ts";
+import { askToRun, REPAIR_GUIDE } from "./servers.ts";
 
 /** The maximum length of {@linkcode DatabaseLock.otherLogins}. */
 const MAX_OTHER_LOGINS = 10;
@@ -97,11 +98,14 @@ export function checkDue(name: string, stored: StoredLock | undefined, now: numb
   }
 }
 
+/** The advice for a database whose name can be in service again by the time that someone pastes a statement. */
+export const DROP_BY_HAND =
+  `To discard it, ask an administrator to follow ${REPAIR_GUIDE}#drop-a-database-by-hand.`;
+
 /** Throws `rejected` unless the operator created the database, and may therefore drop it. */
-export function checkCreated(name: string, { dropStatement }: Database): void {
-  if (dropStatement === undefined) return;
-  const text =
-    `is not dropped, because the operator did not create it. An administrator can run: ${dropStatement}`;
+export function checkCreated(name: string, { dropAdvice }: Database): void {
+  if (dropAdvice === undefined) return;
+  const text = `is not dropped, because the operator did not create it. ${dropAdvice}`;
   throw refusal(name, "rejected", "NotCreated", text);
 }
 
@@ -126,15 +130,23 @@ export function inUse(name: string, login: string): ProviderError {
   return refusal(name, "rejected", "InUse", text);
 }
 
-/** A login that the operator did not create and that can write to a database. `fix` is the SQL that ends that. */
-export type Writer = Readonly<Record<"login" | "fix", string>>;
+/** A login that the operator did not create and that can write to a database. */
+export interface Writer {
+  readonly login: string;
+  /** The SQL that ends that. Null if it would name an object in the database, or affect other databases. */
+  readonly fix: string | null;
+}
 
 /** Throws `rejected` if a locked database has writers, whether or not they are connected. */
 export function checkNoWriters(name: string, writers: readonly Writer[]): void {
   if (writers.length === 0) return;
-  const fixes = [...new Set(writers.map(({ fix }) => printable(fix)))].slice(0, 3).join("; ");
-  const text = `is not purged, because ${printable(writers[0]!.login, 100)} can write to it. ` +
-    `Adopt the database to keep it. To release the purge, ask an administrator to run: ${fixes};`;
+  const fixes = [...new Set(writers.flatMap(({ fix }) => fix === null ? [] : printable(fix)))];
+  const release = fixes.length === 0
+    ? `To release the purge, ask an administrator to follow ${REPAIR_GUIDE}#a-login-holds-off-a-purge.`
+    : askToRun(fixes.slice(0, 3).join("; "), "to end these roles' access, and let the purge drop the data");
+  const text = `is not purged, because ${
+    printable(writers[0]!.login, 100)
+  } can write to it. Adopt the database to keep it. ${release}`;
   throw refusal(name, "rejected", "Writable", text);
 }
 
@@ -143,5 +155,5 @@ function notLocked(name: string): ProviderError {
 }
 
 function refusal(name: string, errorClass: ProviderErrorClass, code: string, text: string): ProviderError {
-  return new ProviderError(errorClass, `Database "${printable(name)}" ${text}`, { code });
+  return new ProviderError(errorClass, `Database "${printable(name)}" ${text}`, { code, maxLength: 1_024 });
 }

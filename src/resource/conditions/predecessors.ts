@@ -125,11 +125,11 @@ function secretInUse({ object }: Context, predecessor: Predecessor): ConditionVa
 
 function purgeNotice(ctx: Context, predecessor: Predecessor): string | undefined {
   const { view } = ctx;
-  const { lock, dropStatement } = predecessor.database ?? {};
+  const { lock, dropAdvice } = predecessor.database ?? {};
   // Another cluster's purge does not wait for this one's resources.
   const isPurgedHere = predecessor.tags[TAG.cluster] === view.clusterId ||
     belongsTo(tenantOf(ctx), predecessor);
-  if (lock === undefined || dropStatement !== undefined || !isPurgedHere) return undefined;
+  if (lock === undefined || dropAdvice !== undefined || !isPurgedHere) return undefined;
   return Date.parse(lock.purgeAt) > view.wallNow
     ? `The purge is due at ${lock.purgeAt}, but waits for this resource.`
     : "The purge waits for this resource.";
@@ -202,7 +202,7 @@ export function skippedNotice(ctx: Context, predecessor: Predecessor): string {
     return `Skipped the database of the earlier resource ${earlierResource}, which has moved and cannot be ` +
       `found. To get back its data from before the move, run "${command}".`;
   }
-  const purge = database?.lock && !database.dropStatement && `It will be purged at ${database.lock.purgeAt}.`;
+  const purge = database?.lock && !database.dropAdvice && `It will be purged at ${database.lock.purgeAt}.`;
   return [
     `Skipped database ${quote(id)} of the earlier resource ${resourceOf(predecessor)}.`,
     purge,

@@ -122,7 +122,7 @@ export function keptUntil(data: KeptData): Expiry {
   // An undelete brings the restore points back too, so they stay as long as the successor does.
   if (successor === "released") return { keep: "successorReleased" };
   // The operator did not create it, so only an administrator drops it.
-  if ("database" in data && data.database.dropStatement !== undefined) return { keep: "imported" };
+  if ("database" in data && data.database.dropAdvice !== undefined) return { keep: "imported" };
   return end;
 }
 

@@ -222,7 +222,7 @@ function isDeletable(ctx: Context): boolean {
 function hasRecoveryWindow(ctx: Context): boolean {
   const database = databaseOf(ctx);
   const promised = promisedSeconds(erasesReplaced(ctx.object) ? undefined : database, ctx.view.leftBehind);
-  if (database.dropStatement !== undefined || promised > 0) return true;
+  if (database.dropAdvice !== undefined || promised > 0) return true;
   const mustWait = parseDuration(recoveryWindowOf(ctx.object)) > 0 || awaitsEndMarker(ctx);
   return supportsUndelete(ctx.view) && mustWait &&
     everAvailable(ctx) &&

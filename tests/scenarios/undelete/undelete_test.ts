@@ -715,7 +715,7 @@ for (const recoveryWindow of ["0s", "1h"]) {
     `a database that the operator did not create stays locked after ${recoveryWindow}, and is reported once`,
     { recoveryWindow },
     async (s) => {
-      s.accounts.fields.set(s.id, { dropStatement: DROP });
+      s.accounts.fields.set(s.id, { dropAdvice: DROP });
       await s.world.delete("orders");
       await s.world.run(3 * HOUR);
       s.process.restart();
@@ -732,7 +732,7 @@ for (const recoveryWindow of ["0s", "1h"]) {
 }
 
 undeleteTest("nobody is told to drop a database that a resource waits for", ONE_HOUR, async (s) => {
-  s.accounts.fields.set(s.id, { dropStatement: DROP });
+  s.accounts.fields.set(s.id, { dropAdvice: DROP });
   await s.world.delete("orders");
   s.world.cluster.create("default", "orders", { version: "15" });
   await s.world.run(3 * HOUR);

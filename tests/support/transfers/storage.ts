@@ -180,7 +180,7 @@ export class Storage {
 
   /** Adds what the record says to a database of the cloud. */
   show(bare: Database): Database {
-    const database: Database = isImportId(bare.id) ? { ...bare, dropStatement: `DROP ${bare.id};` } : bare;
+    const database: Database = isImportId(bare.id) ? { ...bare, dropAdvice: `DROP ${bare.id};` } : bare;
     const stored = this.find(database.id) ?? this.#forgotten.get(database.id);
     if (stored === undefined) return database;
     const { copy, ledger, staging } = stored;

@@ -4,7 +4,12 @@ import { Buffer } from "node:buffer";
 import { parseServers, POSTGRES_URL } from "../../../src/api/server_list.ts";
 import { toEntry } from "../../../src/providers/postgres/catalog/entry.ts";
 import { Call } from "../../../src/providers/sql/call.ts";
-import { asProviderError, isStatementError, loginRefusal } from "../../../src/providers/postgres/errors.ts";
+import {
+  asProviderError,
+  asTenantError,
+  isStatementError,
+  loginRefusal,
+} from "../../../src/providers/postgres/errors.ts";
 import { databaseName, formatId, MAX_NAME_BYTES, parseId } from "../../../src/providers/sql/names.ts";
 import { type DatabaseRecord, recordSchema, tagFragment } from "../../../src/providers/postgres/record.ts";
 import { parseRecord } from "../../../src/providers/sql/record.ts";
@@ -477,4 +482,9 @@ Deno.test("the hint of CREATE DATABASE is passed on, and not one that a tenant's
     return `${asProviderError(newCall(), error)}`.includes("Run this");
   };
   assertEquals(["createdb", "exec_stmt_raise"].map(hasHint), [true, false]);
+});
+
+Deno.test("no message starts with the text of a tenant's error", () => {
+  const error = Object.assign(new Error("The import needs SQL."), { severity: "ERROR", code: "P0001" });
+  assert((asTenantError(newCall(), error) as Error).message.indexOf(error.message) > 0);
 });

@@ -193,10 +193,9 @@ export function keptRows({ name, kept, purger }: ProviderAccount): KeptRow[] {
   }));
 }
 
-function manualDrop({ lock, dropStatement }: Database): string | undefined {
-  if (lock === undefined || dropStatement === undefined) return undefined;
-  return "The operator did not create this database, and never drops it. After the recovery window, an " +
-    `administrator can run: ${dropStatement}`;
+function manualDrop({ lock, dropAdvice }: Database): string | undefined {
+  if (lock === undefined || dropAdvice === undefined) return undefined;
+  return `The operator did not create this database, and keeps it even after the recovery window. ${dropAdvice}`;
 }
 
 /** Returns the row for a database that has no resource. */

@@ -9,7 +9,8 @@ import type { Configuration, Database } from "../../provider.ts";
 import { configurationOf, describeLogins } from "../../sql/logins.ts";
 import { databaseName, formatId } from "../../sql/names.ts";
 import { parseRecord } from "../../sql/record.ts";
-import { describeLock } from "../../sql/undelete.ts";
+import { askToRun } from "../../sql/servers.ts";
+import { describeLock, DROP_BY_HAND } from "../../sql/undelete.ts";
 import { immutableSettings } from "../../sql/settings.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "../record.ts";
 import { formatVersion, versionOf } from "./versions.ts";
@@ -90,7 +91,7 @@ function describe(facts: Facts, origin: RowOrigin): Database {
     original: isOriginal(row, record, origin),
     databaseName: name,
     ...(isHandmade(facts, origin) && { handmade: true }),
-    ...(!isCreated(key) && { dropStatement: dropStatementOf(facts) }),
+    ...(!isCreated(key) && { dropAdvice: dropAdviceOf(facts) }),
     engine: "postgres",
     version: formatVersion(versionOf(row.version)),
     ...(record === undefined ? withoutRecord(row, origin) : fromRecord(record, facts, origin)),
@@ -112,11 +113,13 @@ function describe(facts: Facts, origin: RowOrigin): Database {
   };
 }
 
-/** After a move, the import's own name is the live database's, so no statement may have it. */
-function dropStatementOf(facts: Facts): string {
+/** An undelete or a move puts the import's own name into service again, so no statement may have it. */
+function dropAdviceOf(facts: Facts): string {
   const hasLeft = !facts.exists && facts.record?.transfers?.move?.switchedAt !== undefined;
-  return (hasLeft ? allSiblings(facts) : [facts]).map(({ name }) => `DROP DATABASE ${identifier(name)};`)
-    .join(" ");
+  const drops = allSiblings(facts).map(({ name }) => `DROP DATABASE ${identifier(name)}`);
+  return hasLeft && drops.length > 0
+    ? askToRun(drops.join("; "), "on its server, to discard it for good")
+    : DROP_BY_HAND;
 }
 
 /** Returns the fields of a database that its record decides. */

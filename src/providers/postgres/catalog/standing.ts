@@ -4,9 +4,9 @@
  * @module
  */
 import { printable } from "../../classify.ts";
-import { askToRun } from "../../sql/servers.ts";
+import { askToRun, REPAIR_GUIDE } from "../../sql/servers.ts";
 import type { DatabaseRecord } from "../record.ts";
-import { deleteRecord, identifier, markLogin } from "../statements.ts";
+import { identifier, literal, markLogin, RECORDS } from "../statements.ts";
 import { type CatalogRow, isCreated, isRecreated, usernameOf } from "./rows.ts";
 import { siblingsOf } from "./siblings.ts";
 import { hasMissed, STEP } from "./stamp.ts";
@@ -84,7 +84,11 @@ export function conflictOf(standing: Standing, row: CatalogRow): string | undefi
     case "recordOutdated":
       return `The operator's record of database ${database} is older than the database's data or its owner. ` +
         `Ask an administrator to restore a later backup of the database ${row.store}. If there is none, set ` +
-        `the class parameter rebuildRecords and run there: ${deleteRecord(row.key)};`;
+        "the class parameter rebuildRecords, and discard the record. " +
+        askToRun(
+          `DELETE FROM ${row.store}.${RECORDS} WHERE key = ${literal(row.key)}`,
+          `in database ${row.store}`,
+        );
     case "recordLost":
     case "recreated":
       return `Database ${database} exists, but the operator has no record of it. Ask an administrator to ` +
@@ -92,22 +96,14 @@ export function conflictOf(standing: Standing, row: CatalogRow): string | undefi
   }
 }
 
-/** Describes a database that the wrong role owns, with the statements that repair it. */
+/** Describes a database that the wrong role owns. Its next owner could run code as that role, so the repair needs a review. */
 function otherOwner(row: CatalogRow, owner: string): string {
-  const [database, role, operator] = [row.name, owner, row.operator].map(identifier);
+  const [database, role] = [row.name, owner].map(identifier);
   // A new owner role would leave this one with its password and its tables.
   if (row.owner === row.recorded_owner && !row.owner_created && !row.has_role) {
     return `The owner role of database ${database} lacks the comment that marks it as the operator's. ` +
-      askToRun(markLogin(row.owner!, row.key, 0));
+      "With the comment, the tenant gets that role. " + askToRun(markLogin(row.owner!, row.key, 0));
   }
-  const statements = [
-    ...(row.has_role ? [] : [`CREATE ROLE ${role} ADMIN ${operator}`]),
-    `ALTER DATABASE ${database} OWNER TO ${role}`,
-    // An import's old logins may depend on that grant. Its own check closes it without harm to them.
-    ...(isCreated(row.key) ? [`REVOKE ALL ON DATABASE ${database} FROM PUBLIC`] : []),
-    `GRANT CONNECT ON DATABASE ${database} TO ${operator}`,
-  ];
-  return `Database ${database} is owned by role "${printable(row.owner!)}" instead of the role that the ` +
-    `operator expects. Ask an administrator to run: ${statements.join("; ")}; ` +
-    "Restored tables must belong to that role too.";
+  return `Database ${database} is owned by role "${printable(row.owner!)}" instead of ${role}. ` +
+    `Ask an administrator to follow ${REPAIR_GUIDE}#another-role-owns-the-database.`;
 }

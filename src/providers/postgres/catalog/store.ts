@@ -119,7 +119,7 @@ export function storeProblem(row: SetupRow): string | undefined {
     const fix = row.store_succession ?? `ALTER DATABASE ${store} OWNER TO ${identifier(row.operator)}`;
     return `${reserved}, but role "${printable(owner!)}" owns it. If it is another operator's, set the ` +
       "class parameter recordDatabase. Otherwise, this class's role needs it and its contents. " +
-      askToRun(fix);
+      askToRun(fix, "only if you trust that owner, whose rights the operator gets");
   }
   return guest ? `${reserved}, but tenants can connect to it. ${revoke(store!, guest)}` : undefined;
 }
@@ -128,12 +128,15 @@ export function storeProblem(row: SetupRow): string | undefined {
 export function templateProblem({ template_guest: guest }: SetupRow, template = ""): string | undefined {
   const name = /^[a-z_][a-z0-9_]*$/.test(template) ? template : identifier(template);
   if (!guest) return undefined;
-  const fix = guest === "PUBLIC" ? askToRun(closeTemplate(name)) : revoke(name, guest);
+  const fix = guest === "PUBLIC" ? revoke(name, guest, closeTemplate(name)) : revoke(name, guest);
   return `Tenants can connect to the template ${name}. ${fix}`;
 }
 
-const revoke = (database: string, role: string) =>
-  askToRun(`REVOKE CONNECT ON DATABASE ${database} FROM ${role}`);
+const revoke = (
+  database: string,
+  role: string,
+  sql = `REVOKE CONNECT ON DATABASE ${database} FROM ${role}`,
+) => `The SQL keeps out every login that connects to it only as ${role}. ${askToRun(sql)}`;
 
 /** SQLSTATEs that mean that another replica took the same step at the same time. */
 const LOST_RACE = ["42P04", "23505", "XX000"];

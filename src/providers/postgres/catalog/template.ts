@@ -8,7 +8,7 @@
  */
 import type { Clock } from "../../../util/clock.ts";
 import { printable } from "../../classify.ts";
-import { askToRun } from "../../sql/servers.ts";
+import { askToRun, REPAIR_GUIDE } from "../../sql/servers.ts";
 import type { Session } from "../session.ts";
 import { identifier } from "../statements.ts";
 
@@ -23,12 +23,8 @@ export async function triggerProblem(session: Session, template: string): Promis
   const names = (await session.query<{ name: string }>(TRIGGERS)).map(({ name }) => printable(name));
   if (names.length === 0) return undefined;
   const templateName = identifier(template);
-  return `The template ${templateName} has an event trigger that belongs to no extension, through which ` +
-    `a tenant could run code as a superuser. ` +
-    askToRun(
-      names.map((name) => `DROP EVENT TRIGGER ${name}`).join("; "),
-      "in the template, and in any unfinished database made from it",
-    );
+  return `The template ${templateName} has event triggers through which a tenant could run code as a superuser: ` +
+    `${names.join(", ")}. Ask an administrator to follow ${CLEAN_TEMPLATE_GUIDE}.`;
 }
 
 /** Returns the cause and the fix if the server refuses the template after an update of its collation library. */
@@ -80,3 +76,12 @@ export function closeTemplate(name: string): string {
 /** Says how to create a template, and how to add an extension to it. */
 export const EXTENSIONS_GUIDE =
   "docs/tasks/developer/use-extensions.md#extensions-that-need-an-administrator";
+
+/** Says how to remove objects from a template. Tenants' databases have objects of the same names. */
+export const CLEAN_TEMPLATE_GUIDE = `${REPAIR_GUIDE}#clean-a-template`;
+
+/** Returns the advice to run these `CREATE EXTENSION` statements. An extension's script can call a tenant's functions. */
+export function askToInstall(statements: readonly string[], where: string): string {
+  return "Installing can run code from the database as a superuser, so the administrator must trust any tenant " +
+    `that has logged in to it. ${askToRun(statements.join("; "), `as a superuser, ${where}`)}`;
+}

@@ -103,7 +103,7 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   const used = found.record!.template;
   let unusable: string | undefined;
   if (used !== undefined && !contents.empty) {
-    unusable = (await visit(session, found, (inner) => describeTemplateObjects(inner, used))).cause;
+    unusable = await visit(session, found, (inner) => describeTemplateObjects(inner, used));
     contents = await makeEmpty(true, undefined);
   }
   const { skip, notices } = compare(source.contents, contents, found, "copy", unusable);

@@ -7,10 +7,13 @@
  * @module
  */
 import { MAX_ADVICE } from "../../../api/constants.ts";
+import { pinnedBlock } from "../../../util/pasted_sql.ts";
 import { printable } from "../../classify.ts";
 import { type Differences, ProviderError } from "../../provider.ts";
-import { askToRun } from "../../sql/servers.ts";
+import { REPAIR_GUIDE } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
+import { askToInstall } from "../catalog/template.ts";
+import { IS_CREATED } from "../usernames.ts";
 import { GRANTS } from "./grants.ts";
 import type { Session } from "../session.ts";
 import { identifier } from "../statements.ts";
@@ -37,31 +40,32 @@ export type Noun = "copy" | "restored database" | "moved database";
 /** A query for the names of objects, and the text about the first few of them. */
 type Finding = readonly [query: string, describe: (names: string, noun: Noun) => string];
 
-/** An administrator runs this in a tenant's database, so no name in it may resolve to one of the tenant's objects. */
-const GRANT_READING =
-  "DO $$DECLARE t pg_catalog.regclass; s pg_catalog.regnamespace; BEGIN SET LOCAL search_path=''; " +
-  "FOR t, s IN SELECT c.oid, relnamespace FROM pg_class c, pg_database WHERE datname = current_database() " +
-  "AND c.oid >= 16384 AND relkind IN ('r','p','S') AND relpersistence <> 't' " +
-  "AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e') " +
-  "AND NOT (has_table_privilege(datdba, c.oid, 'SELECT') AND has_schema_privilege(datdba, relnamespace, 'USAGE')) " +
-  "LOOP EXECUTE format('GRANT USAGE ON SCHEMA %s TO %3$s; GRANT SELECT ON %2$s TO %3$s', s, t, 'pg_database_owner'); " +
-  "END LOOP; END$$";
+/** Selects the large objects that the session cannot read. */
+const HIDDEN_LARGE_OBJECTS =
+  `pg_largeobject_metadata WHERE NOT pg_has_role(lomowner, 'USAGE') AND NOT EXISTS (SELECT
+  FROM aclexplode(lomacl) WHERE privilege_type = 'SELECT' AND (grantee = 0 OR pg_has_role(grantee, 'USAGE')))`;
+
+const SHARE_LARGE_OBJECTS = pinnedBlock(
+  "DECLARE id pg_catalog.oid; BEGIN FOR id IN SELECT oid FROM pg_largeobject_metadata WHERE pg_has_role(lomowner, 'USAGE') " +
+    "LOOP EXECUTE format('GRANT SELECT ON LARGE OBJECT %s TO pg_database_owner', id); END LOOP; END",
+);
+
+/** Says what to do about another role's data in a tenant's database. */
+export const UNREADABLE_GUIDE = `${REPAIR_GUIDE}#the-owner-cannot-read-everything`;
 
 /** What prevents a complete dump. */
 const REFUSALS: readonly Finding[] = [[
-  `SELECT oid::regclass FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
-    AND NOT (has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE'))`,
-  (names) =>
-    `The source's owner cannot read ${printable(names, 100)}. Create new tables as the owner. ` +
-    askToRun(GRANT_READING, "in that database, if its owner may read them"),
+  `SELECT oid::regclass::text FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
+    AND NOT (has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE'))
+  UNION ALL SELECT 'large object ' || oid FROM ${HIDDEN_LARGE_OBJECTS} AND NOT ${
+    IS_CREATED("pg_get_userbyid(lomowner)")
+  }`,
+  (names) => `The source's owner cannot read ${names}. Ask an administrator to follow ${UNREADABLE_GUIDE}.`,
 ], [
-  "SELECT oid FROM pg_largeobject_metadata WHERE NOT pg_has_role(lomowner, 'USAGE') AND NOT EXISTS (SELECT 1 " +
-  "FROM aclexplode(lomacl) WHERE privilege_type = 'SELECT' AND (grantee = 0 OR pg_has_role(grantee, 'USAGE')))",
+  `SELECT oid FROM ${HIDDEN_LARGE_OBJECTS}`,
   (names) =>
     `The source's owner cannot read the large objects ${names}. Create new ones as the main user. ` +
-    "Run this as the user that created them: " +
-    "DO $$ DECLARE id oid; BEGIN FOR id IN SELECT oid FROM pg_largeobject_metadata WHERE pg_has_role(lomowner, 'USAGE') " +
-    "LOOP EXECUTE format('GRANT SELECT ON LARGE OBJECT %s TO pg_database_owner', id); END LOOP; END $$;",
+    `Run this as the database's user that created them: ${SHARE_LARGE_OBJECTS};`,
 ], [
   // A dump locks each table and sequence until it ends. The server's lock table overflows at about 1.6 times
   // its nominal size, and other tenants need some of it.
@@ -77,7 +81,7 @@ const REFUSALS: readonly Finding[] = [[
     JOIN pg_extension e ON e.oid = d.refobjid JOIN pg_available_extension_versions v ON (name, version) = (extname, extversion)
   WHERE d.deptype = 'e' AND s.deptype = 'o' AND dbid = ${DATABASE} AND trusted AND superuser AND pg_has_role(s.refobjid, 'USAGE')`,
   (names) =>
-    `A dump omits what was added to an extension: ${names}. Detach that with ALTER EXTENSION … DROP.`,
+    `A dump omits what was added to an extension: ${names}. As the main user, detach that with ALTER EXTENSION … DROP.`,
 ]];
 
 /** Selects the objects that the owner can dump, but not create. */
@@ -259,33 +263,37 @@ export function wantsTemplate(source: Contents, target: Contents): boolean {
     target.extensions.every(({ name }) => name === "plpgsql");
 }
 
-/** Returns the statements that install the missing extensions, each after those that it requires. */
-export function installStatements(source: Contents, target: Contents): string[] {
-  const statements = new Set<string>();
-  const visited = new Set<string>(); // A backup's description could have a cycle.
-  const install = ({ name, schema, requires }: Extension) => {
-    const present = target.extensions.find((each) => each.name === name);
-    if (present?.schema === schema || visited.has(name)) return;
-    visited.add(name);
-    source.extensions.filter((each) => requires.includes(each.name)).forEach(install);
-    const quoted = identifier(printable(schema));
-    if (!target.schemas.some((each) => each.name === schema)) {
-      statements.add(`CREATE SCHEMA IF NOT EXISTS ${quoted} AUTHORIZATION pg_database_owner`);
-    }
-    // Not every extension can be moved to another schema.
-    if (present !== undefined) statements.add(`DROP EXTENSION IF EXISTS ${identifier(name)} CASCADE`);
-    statements.add(`CREATE EXTENSION IF NOT EXISTS ${identifier(name)} SCHEMA ${quoted}`);
-  };
-  missingExtensions(source, target).forEach(install);
-  return [...statements];
-}
+const SCHEMA_GUIDE = "docs/tasks/developer/use-extensions.md#an-extension-in-another-schema";
 
-/** Returns the message for as many statements as fit into a refusal. The next attempt asks for the others. */
-export function withWholeStatements(
-  statements: readonly string[],
-  describe: (statements: readonly string[]) => string,
+/** Returns `cause`, followed by how to install the `wanted` extensions, each after those that it requires. */
+export function installAdvice(
+  cause: string,
+  where: string,
+  source: Contents,
+  target: Contents,
+  wanted = missingExtensions(source, target),
 ): string {
-  const messages = statements.map((_, n) => describe(statements.slice(0, n + 1)));
+  const inTarget = (name: string) => target.extensions.find((each) => each.name === name);
+  const ordered: Extension[] = [];
+  const visited = new Set<string>(); // A backup's description could have a cycle.
+  const add = (extension: Extension) => {
+    if (inTarget(extension.name)?.schema === extension.schema || visited.has(extension.name)) return;
+    visited.add(extension.name);
+    source.extensions.filter(({ name }) => extension.requires.includes(name)).forEach(add);
+    ordered.push(extension);
+  };
+  wanted.forEach(add);
+
+  // A tenant can choose any other schema's name. To change an extension's schema, one may have to drop it.
+  if (ordered.some(({ name, schema }) => !["public", "pg_catalog"].includes(schema) || inTarget(name))) {
+    const places = listed(ordered.map(({ name, schema }) => `${name} in schema ${identifier(schema)}`));
+    return `${cause} The source has ${places}. Ask an administrator to follow ${SCHEMA_GUIDE} (${where}).`;
+  }
+  const statements = ordered.map(({ name, schema }) =>
+    `CREATE EXTENSION IF NOT EXISTS ${identifier(name)} SCHEMA ${schema}`
+  );
+  // The next attempt asks for the statements that do not fit.
+  const messages = statements.map((_, n) => `${cause} ${askToInstall(statements.slice(0, n + 1), where)}`);
   return messages.findLast((text) => text.length <= MAX_ADVICE) ?? messages[0]!;
 }
 
@@ -297,18 +305,12 @@ export function compare(
   target: Contents,
   { name: database }: CatalogEntry,
   noun: Noun,
-  templateProblem?: string,
+  aboutTemplate = USE_TEMPLATE,
 ): { readonly skip: readonly string[] } & Differences {
-  const create = installStatements(source, target);
-  if (create.length > 0) {
-    throw cannotCopy(
-      withWholeStatements(
-        create,
-        (statements) =>
-          `The owner cannot install the source's extensions. ${templateProblem ?? USE_TEMPLATE} ` +
-          askToRun(statements.join("; "), `in database ${database}`),
-      ),
-    );
+  const where = `in database ${printable(database)}`;
+  if (missingExtensions(source, target).length > 0) {
+    const cause = `The owner cannot install the source's extensions. ${aboutTemplate}`;
+    throw cannotCopy(installAdvice(cause, where, source, target));
   }
   const skip: string[] = [];
   const notices = (["encoding", "locale"] as const).filter((key) => source[key] !== target[key])
@@ -320,14 +322,11 @@ export function compare(
   }
   const omitted = omittedExtensions(source, target);
   skip.push(...omitted.flatMap(({ name }) => [`EXTENSION - ${name}`, `COMMENT - EXTENSION ${name}`]));
-  notices.push(
-    ...omitted.map(({ name, schema }) =>
-      `The ${noun} lacks the extension ${name}, which only an administrator can install. ` + askToRun(
-        `CREATE EXTENSION IF NOT EXISTS ${name} SCHEMA ${identifier(printable(schema))}`,
-        `afterward, in database ${printable(database)}, if you need it`,
-      )
-    ),
-  );
+  notices.push(...omitted.map((extension) => {
+    const cause =
+      `The ${noun} lacks the extension ${extension.name}, which only an administrator can install.`;
+    return installAdvice(cause, `afterward, ${where}, if you need it`, source, target, [extension]);
+  }));
   for (
     const { name, version, tables, hasRows } of source.extensions.filter((each) => !omitted.includes(each))
   ) {
@@ -344,19 +343,21 @@ export function compare(
       notices.push(`Your changes to the tables of the extension ${name} were not copied.`);
     }
   }
-  for (const { name, owned, open, comment } of target.schemas) {
+  for (const { name, owned } of target.schemas) {
     skip.push(`SCHEMA - ${name}`, ...(owned ? [] : [`COMMENT - SCHEMA ${name}`]));
-    const original = source.schemas.find((each) => each.name === name);
-    if (!owned && open && original?.open === false) {
-      notices.push(
-        `Every user of the ${noun} can use the schema ${name}. Ask an administrator to revoke that.`,
-      );
-    }
-    if (!owned && (original?.comment ?? comment) !== comment) {
-      notices.push(
-        `The comment on the schema ${name} was not copied, because an administrator owns the schema.`,
-      );
-    }
   }
-  return { skip, notices };
+  return { skip, notices: [...notices, ...schemaNotices(source, target, noun)] };
+}
+
+/** Describes how the schemas that an administrator owns in the target differ from the source's. */
+function schemaNotices(source: Contents, target: Contents, noun: Noun): string[] {
+  return target.schemas.filter(({ owned }) => !owned).flatMap(({ name, open, comment }) => {
+    const original = source.schemas.find((each) => each.name === name);
+    return [
+      open && original?.open === false &&
+      `Every user of the ${noun} can use the schema ${name}. Ask an administrator to revoke that.`,
+      (original?.comment ?? comment) !== comment &&
+      `The comment on the schema ${name} was not copied, because an administrator owns the schema.`,
+    ].filter((notice) => notice !== false);
+  });
 }

@@ -158,7 +158,7 @@ WHERE oid = ANY(string_to_array(:'pathless', E'\\n')::oid[]) AND ${HAS_PATH} \\g
  */
 export const ADVISE_PATH = `SELECT format('The function %I needs its own search_path. ', proname) || CASE
   WHEN count(DISTINCT pronamespace) = 1 AND count(*) <= 3 THEN
-    'If all its callers use the same path, run this with that path in the source: ' ||
+    'If all its callers use the same path, run this with that path as the main user of the source: ' ||
     string_agg(format('ALTER FUNCTION %s SET search_path FROM CURRENT;', o.oid::regprocedure), ' ')
   ELSE 'Several functions have that name. In the source, give each its path with ALTER FUNCTION.' END
 FROM ${FUNCTIONS} AND NOT ${HAS_PATH} AND (strpos(:'frame', format('function "%s" ', proname)) > 0

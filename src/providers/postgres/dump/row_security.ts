@@ -7,26 +7,24 @@
  *
  * @module
  */
+import { pinnedBlock } from "../../../util/pasted_sql.ts";
 import { printable } from "../../classify.ts";
 import { isLeftBehind } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { isCreated } from "../catalog/rows.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
 import { identifier, literal } from "../statements.ts";
-import { readObjects, runsAsAdministrator } from "../users/import/objects.ts";
-import { OBSTACLES_GUIDE } from "../users/import/obstacles.ts";
-import { cannotCopy, dumped, listed, type Purpose, withWholeStatements } from "./fidelity.ts";
+import { cannotCopy, dumped, listed, type Purpose, UNREADABLE_GUIDE } from "./fidelity.ts";
 
 /** Marks a table whose forcing is suspended. A policy without an expression has no effect, and a dump carries it. */
 const MARK = "edb_force";
 const MARKED = `pg_policy WHERE polname = '${MARK}' AND polqual IS NULL AND polwithcheck IS NULL`;
 
-/** An administrator may run this in a tenant's database, so no name in it may resolve to one of the tenant's objects. */
 const forEach = (tables: string, statements: string) =>
-  "DO $$DECLARE t pg_catalog.regclass; BEGIN SET LOCAL search_path=''; " +
-  `FOR t IN ${tables} LOOP EXECUTE format('${statements}',t); END LOOP; END$$`;
+  pinnedBlock(
+    `DECLARE t pg_catalog.regclass; BEGIN FOR t IN ${tables} LOOP EXECUTE format('${statements}',t); END LOOP; END`,
+  );
 
 const SUSPEND = forEach(
   "SELECT oid FROM pg_class WHERE relforcerowsecurity",
@@ -63,11 +61,12 @@ const BYPASS_CHECK = literal(`DECLARE hazard text := (${HAZARDS} LIMIT 1); BEGIN
 export const REQUIRE_SAFE_BYPASS = `DO ${BYPASS_CHECK}`;
 
 const FINDINGS = `SELECT array(${OF_OTHERS} AND ${IS_DUMPED} LIMIT 4) AS others,
+  array(SELECT extname::text FROM pg_extension WHERE extconfig::regclass[]::text[] && array(${OF_OTHERS})) AS extensions,
   array(${SECURED} AND ${IS_DUMPED} AND relforcerowsecurity LIMIT 4) AS forced,
   array(SELECT polrelid::regclass::text FROM ${MARKED} LIMIT 4) AS suspended,
   array(${HAZARDS} LIMIT 1) AS hazards`;
 
-type Findings = Record<"others" | "forced" | "suspended" | "hazards", string[]>;
+type Findings = Record<"others" | "extensions" | "forced" | "suspended" | "hazards", string[]>;
 
 /** Whether a source forces row-level security on its owner, or has suspended that for the dump. */
 export type Forcing = "none" | "forced" | "suspended";
@@ -80,20 +79,20 @@ export async function checkRowSecurity(
   purpose: Purpose,
 ): Promise<{ forcing: Forcing; notices: string[] }> {
   const findings = (await inner.query<Findings>(FINDINGS))[0]!;
-  const { others, forced, suspended } = findings;
+  const { others, extensions, forced, suspended } = findings;
   if (others.length > 0) {
-    const cause = `Row-level security hides rows of ${listed(others)} from the source's owner, ` +
-      "because another role owns that. ";
-    if (!isCreated(found.key) && (await readObjects(inner, [])).some(runsAsAdministrator)) {
-      throw cannotCopy(`${cause}Ask an administrator to follow ${OBSTACLES_GUIDE}.`);
-    }
-    const caveat = "Unless it is a superuser, first grant it the owner role, or it loses access. ";
-    const how =
-      "in that database, if its owner and the owner's views and routines may see and change all rows";
-    throw cannotCopy(withWholeStatements(
-      others.map((table) => `ALTER TABLE ${printable(table, 1_024)} OWNER TO ${identifier(found.owner)}`),
-      (statements) => cause + caveat + askToRun(statements.join("; "), how),
-    ));
+    const [owner, guide] = extensions.length > 0
+      ? [
+        `the extension ${listed(extensions)}`,
+        "docs/tasks/developer/use-extensions.md#schedule-jobs-with-pg_cron",
+      ]
+      : ["another role", UNREADABLE_GUIDE];
+    throw cannotCopy(
+      `Row-level security hides rows of ${
+        listed(others)
+      } from the source's owner, because ${owner} owns that. ` +
+        `Ask an administrator to follow ${guide}.`,
+    );
   }
   const notices = suspended.length === 0 ? [] : [
     "Forced row-level security is suspended in the source, and the target gets it back. If the source stays in use, " +
@@ -115,8 +114,8 @@ async function requireBypass(
   const name = printable(found.name, 63);
   // The owner cannot connect to what a move has left behind.
   const suspension = isLeftBehind(database)
-    ? "The forcing must be suspended, and the target gets it back. " +
-      askToRun(SUSPEND, `in database ${name}`)
+    ? "The forcing must be suspended, which shows the tables' owners every row. The target gets it back. " +
+      askToRun(SUSPEND, `on the old server, in database ${name}`)
     : "Stop the applications that rely on the forcing. The target gets it back. " +
       `As the owner of ${name}, suspend it: ${SUSPEND};`;
   // For backups, the forcing would have to stay suspended, and the application would see the hidden rows.
@@ -139,7 +138,7 @@ async function requireBypass(
   if ((await bypassingRoles(session, [row.operator])).length > 0) return;
   throw cannotCopy(
     `Row-level security is forced on ${listed(forced)}, so the dump's temporary login needs BYPASSRLS. ` +
-      "The operator can give it that only if its own role has it. " +
+      "The operator can give it that only if its own role has it, and no policy on the server then limits that role. " +
       askToRun(setBypass(row.operator, true), "on the source's server"),
   );
 }

@@ -6,14 +6,13 @@
  *
  * @module
  */
-import { printable } from "../../classify.ts";
 import type { Differences } from "../../provider.ts";
-import { askToRun } from "../../sql/servers.ts";
+import { REPAIR_GUIDE } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf } from "../catalog/rows.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
-import { createRole, disableLogin, identifier } from "../statements.ts";
+import { createRole, disableLogin } from "../statements.ts";
 import { IS_CREATED, IS_OPERATOR, IS_TENANT } from "../usernames.ts";
 import { ownRoles } from "../users/users.ts";
 import { cannotCopy, listed } from "./fidelity.ts";
@@ -110,7 +109,7 @@ export async function planSharing(
   const notices = lost.length === 0 ? [] : [`The grants on ${describe(lost)} were not copied. ${rule}`];
   if (sameNamespace) {
     const omitted = source.publications.filter(({ all }) => all).map(({ name }) => name);
-    return { sharing: { grantees, omitted }, notices: [...notices, ...publicationNotices(target, source)] };
+    return { sharing: { grantees, omitted }, notices: [...notices, ...publicationNotices(source)] };
   }
   if (source.publications.length > 0) {
     const names = listed(source.publications.map(({ name }) => name));
@@ -136,14 +135,13 @@ async function granteesOf(session: Session, target: CatalogEntry, source: Sharin
   return grantees;
 }
 
-function publicationNotices(target: CatalogEntry, { publications }: Sharing): string[] {
-  const quoted = (name: string) => identifier(printable(name));
-  const statements = publications.flatMap(({ name, all, schemas }) =>
-    all
-      ? `CREATE PUBLICATION ${quoted(name)} FOR ALL TABLES`
-      : schemas.map((schema) => `ALTER PUBLICATION ${quoted(name)} ADD TABLES IN SCHEMA ${quoted(schema)}`)
-  );
-  if (statements.length === 0) return [];
-  const fix = askToRun(statements.join("; "), `in database ${printable(target.name)}, if you need that`);
-  return [`Only a superuser can publish all tables of a database or schema, so that was not copied. ${fix}`];
+function publicationNotices({ publications }: Sharing): string[] {
+  const names = publications.filter(({ all, schemas }) => all || schemas.length > 0).map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [
+    `Only a superuser can publish all tables of a database or schema, so that was not copied for ${
+      listed(names)
+    }. ` +
+    `If you need such a publication, ask an administrator to create it again, with its options: ${REPAIR_GUIDE}#publish-all-tables-again.`,
+  ];
 }

@@ -10,9 +10,8 @@
 import { MAX_ADVICE } from "../../../api/constants.ts";
 import { printable } from "../../classify.ts";
 import { ProviderError } from "../../provider.ts";
-import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { EXTENSIONS_GUIDE } from "../catalog/template.ts";
+import { askToInstall, EXTENSIONS_GUIDE } from "../catalog/template.ts";
 import { ignoreTenantError } from "../errors.ts";
 import { UNTRACKED } from "../record.ts";
 import type { Session } from "../session.ts";
@@ -34,18 +33,13 @@ async function requireTrusted(
   );
   const statements = names.filter((name) => !trusted.some((row) => row.name === name))
     .map((name) => /^[a-z_]\w*$/.test(name) ? name : identifier(printable(name)))
-    .map((name) => `CREATE EXTENSION IF NOT EXISTS ${name} CASCADE`);
+    .map((name) => `CREATE EXTENSION IF NOT EXISTS ${name} SCHEMA public CASCADE`);
   if (statements.length === 0) return;
-  // An extension's script can call functions that the tenant has planted, unless it could never log in.
-  const risk = found.record?.unchecked
-    ? ""
-    : "Installing can run code from the database as a superuser, so the administrator must trust the tenant. ";
-  const where = `as a superuser, in database ${printable(found.name)}`;
-  const fix = askToRun(statements.join("; "), where);
+  const fix = askToInstall(statements, `in database ${printable(found.name)}`);
   const subject = statements.length === 1 ? "an extension" : "extensions";
   throw new NeedsSuperuser(
     "rejected",
-    `The spec asks for ${subject} that only a superuser can install on ${found.record?.address}. ${risk}${fix} ` +
+    `The spec asks for ${subject} that only a superuser can install on ${found.record?.address}. ${fix} ` +
       `Backups can be restored only after the further steps in ${EXTENSIONS_GUIDE}.`,
     { code: "InvalidParameter", maxLength: MAX_ADVICE },
   );

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { MAX_ADVICE } from "../../../api/constants.ts";
 import { printable } from "../../classify.ts";
 import { isLeftBehind, ProviderError } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
@@ -96,11 +97,15 @@ export function requireNoDataLeft(found: CatalogEntry): void {
 }
 
 function stillKept({ name: live, owner }: CatalogEntry, name: string, isLost: boolean): ProviderError {
-  const liveName = identifier(live);
-  const cause = !isLost
-    ? "The operator has no record of creating the data that a restore replaced."
-    : "Data that a restore replaced is still kept. To get it back, an administrator can run: " +
-      `GRANT ALL ON DATABASE ${name} TO ${identifier(owner)}; ALTER DATABASE ${name} RENAME TO ${liveName};`;
-  const text = `${cause} To discard it, an administrator can run: DROP DATABASE ${name};`;
-  return new ProviderError("rejected", printable(text, 512), { code: "ReplacedData" });
+  const revive = `GRANT ALL ON DATABASE ${name} TO ${identifier(owner)}; ALTER DATABASE ${name} RENAME TO ${
+    identifier(live)
+  }`;
+  const cause = isLost
+    ? `Data that a restore replaced is still kept. ${askToRun(revive, "to get it back")}`
+    : "The operator has no record of creating the data that a restore replaced.";
+  const text = `${cause} ${askToRun(`DROP DATABASE ${name}`, "to discard it for good")}`;
+  return new ProviderError("rejected", printable(text, MAX_ADVICE), {
+    code: "ReplacedData",
+    maxLength: MAX_ADVICE,
+  });
 }

@@ -7,13 +7,14 @@
  * @module
  */
 import type { SqlFix } from "../../../api/transfer.ts";
+import { asciiSql } from "../../../util/pasted_sql.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { isCreated } from "../catalog/rows.ts";
 import { listed } from "../dump/fidelity.ts";
 import type { Session } from "../session.ts";
-import { identifier, literal, SIBLINGS } from "../statements.ts";
-import { IS_OPERATOR } from "../usernames.ts";
+import { endSessionsByHand, identifier, literal, SIBLINGS } from "../statements.ts";
+import { IS_CREATED, IS_OPERATOR } from "../usernames.ts";
 import { MAX_REFUSAL } from "./errors.ts";
 
 /** How one login gets into the database. */
@@ -27,6 +28,8 @@ interface Access {
   readonly isRevocable: boolean;
   /** Whether the owner of a view or routine depends on one of those memberships. */
   readonly servesCode: boolean;
+  /** Whether it is the login of another resource. */
+  readonly isTenant: boolean;
   /** Another database in which it has objects, grants or a session. */
   readonly elsewhere: string | null;
 }
@@ -44,6 +47,7 @@ export interface Lockout {
  * $6 lists the roles as which the database's views and routines run.
  */
 const ACCESS = `SELECT rolname::text AS login, coalesce(grantees, '{}') AS grantees,
+  ${IS_CREATED("rolname")} AS "isTenant",
   coalesce(memberships, '[]') AS memberships, serves_code IS TRUE AS "servesCode",
   (is_fixed OR is_delegated OR serves_code OR r.oid = datdba) IS NOT TRUE AS "isRevocable",
   (SELECT min(o.datname::text) FROM pg_database o WHERE o.datname NOT IN ($1, 'postgres') AND o.datname !~ '${SIBLINGS}'
@@ -104,6 +108,13 @@ export async function lockoutOf(
     definers.map((each) => each.owner),
   ]);
   const cause = `Logins that the operator cannot stop could write during the move: ${listed(logins)}.`;
+  const neighbor = all.find(({ isRevocable, isTenant }) => !isRevocable && isTenant);
+  if (neighbor !== undefined) {
+    return {
+      message:
+        `${cause} As the main user, revoke the privileges of ${neighbor.login}, which is another resource's login.`,
+    };
+  }
   const shared = all.find(({ isRevocable, elsewhere }) => !isRevocable && elsewhere !== null);
   if (isImport && shared !== undefined) {
     const fix = shared.servesCode
@@ -135,21 +146,24 @@ function advice(found: CatalogEntry, all: readonly Access[]): Required<Lockout> 
   const alter = (option: string) => disabled.map((login) => `ALTER ROLE ${identifier(login)} ${option}`);
   // A client could reconnect if its session ended before the commit.
   const close = ["BEGIN", ...alter("NOLOGIN"), ...revokes, "COMMIT", endSessions(found, disabled)];
+  const sql = asciiSql(close.join("; "));
   const undo = (statements: readonly string[], where: string) =>
-    statements.length === 0 ? [] : [`To undo that, run (${where}): ${statements.join("; ")};`];
+    statements.length === 0 ? [] : [`To undo that, run (${where}): ${asciiSql(statements.join("; "))};`];
+  const sideEffects = [
+    disabled.length > 0 && `NOLOGIN keeps ${listed(disabled)} out of every database on the old server.`,
+    revokes.length > 0 && "Readers that depend on the same grants lose access to this database too.",
+  ].filter(Boolean).join(" ");
   const message = [
-    ...disabled.length > 0
-      ? [`The SQL keeps ${listed(disabled)} out of every database on the old server.`]
-      : [],
-    askToRun(close.join("; "), "on the old server, in the database postgres"),
+    sideEffects,
+    askToRun(sql, "on the old server, in the database postgres"),
     ...undo(grants, "on the new server after the move, or on the old one if the database stays"),
     ...undo(alter("LOGIN"), "on the old server, once nothing writes to the old database"),
   ].join(" ");
   const logins = all.map(({ login }) => login).join(", ");
-  const reversal = [...grants, ...alter("LOGIN")].join("; ");
+  const reversal = asciiSql([...grants, ...alter("LOGIN")].join("; "));
   const effect =
-    `This keeps ${logins} out of ${found.name}. If the database stays, this undoes it: ${reversal};`;
-  return { message, fix: { effect, sql: close.join("; ") } };
+    `This keeps ${logins} out of ${found.name}. ${sideEffects} If the database stays, this undoes it: ${reversal};`;
+  return { message, fix: { effect, sql } };
 }
 
 /** The owner's role is set because a `REVOKE` by an administrator who is no superuser would only warn. */
@@ -172,6 +186,6 @@ function endSessions({ name }: CatalogEntry, disabled: readonly string[]): strin
   const isRevoked = "NOT has_database_privilege(usesysid, datid, 'CONNECT')";
   const isOut = disabled.length === 0 ? isRevoked : `(${isRevoked} OR usename IN (${disabled.map(literal)}))`;
   // The operator's role does not inherit from pg_signal_backend.
-  return "SET search_path = pg_catalog; SET ROLE pg_signal_backend; SELECT pg_terminate_backend(pid) " +
-    `FROM pg_stat_activity WHERE datname = ${literal(name)} AND ${isOut}; RESET ROLE`;
+  const end = endSessionsByHand(`datname = ${literal(name)} AND ${isOut}`);
+  return `SET ROLE pg_signal_backend; ${end}; RESET ROLE`;
 }

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { asciiSql } from "../../../util/pasted_sql.ts";
 import { printable } from "../../classify.ts";
 import { askToRun } from "../../sql/servers.ts";
 import { listed } from "../dump/fidelity.ts";
@@ -74,7 +75,7 @@ export async function requireRoles(
   }
   const missing = needed.filter((role) => !existing.some(({ name }) => name === role));
   if (missing.length === 0) return;
-  const statements = missing.map((name) => `CREATE ROLE ${asciiIdentifier(name)} NOLOGIN`);
+  const statements = missing.map((name) => asciiSql(`CREATE ROLE ${identifier(name)} NOLOGIN`));
   let length = 0;
   const shown = statements.filter((statement) => (length += `${statement}; `.length) <= MAX_SQL);
   throw cannotRestore(
@@ -90,11 +91,4 @@ export function administratorsRoles({ sharing, globals, owner }: Blueprint): str
   const named = new Set([...inside, ...globals.grants].map(({ role }) => role));
   const own = new Set(["public", owner, ...globals.roles.map(({ name }) => name)]);
   return [...named.difference(own)].sort();
-}
-
-/** Quotes a name so that it survives a message and a terminal, which both change control characters. */
-export function asciiIdentifier(name: string): string {
-  if (/^[ -~]*$/.test(name)) return identifier(name);
-  const escape = (character: string) => `\\+${character.codePointAt(0)!.toString(16).padStart(6, "0")}`;
-  return `U&${identifier(name.replace(/[^ -~]|\\/gu, escape))}`;
 }

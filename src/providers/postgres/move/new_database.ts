@@ -14,6 +14,7 @@ import { isLeftBehind, type TemporaryLogin, type TransferRef } from "../../provi
 import { enabledIn } from "../../sql/logins.ts";
 import { loginName } from "../../sql/names.ts";
 import { askToRun } from "../../sql/servers.ts";
+import { DROP_BY_HAND } from "../../sql/undelete.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { isCreated, keyOf, NAME_IN_USE, usernameOf } from "../catalog/rows.ts";
 import { allSiblings } from "../catalog/siblings.ts";
@@ -169,7 +170,10 @@ async function clearLeftBehind(step: Step, { recovery }: TransferRef, earlier: C
     const instead = recovery && point
       ? `You can restore from ${point} first, and then from newer data. Otherwise: `
       : "";
-    const dropAdvice = askToDrop(step, kept);
+    const dropAdvice = askToRun(
+      `DROP DATABASE ${identifier(kept)}`,
+      `on ${step.server.label} only, to discard it for good`,
+    );
     throw cannotMove(
       `The server still keeps a restore point from before an earlier move of this database. ${instead}${dropAdvice}`,
     );
@@ -200,16 +204,11 @@ async function clearUnopened(
     ? attempt > 0 && attempt >= transfer.attempt
     : mayBeNewer && !move.isRecovery;
   if (isLate && earlier.exists) {
-    const dropAdvice = askToDrop(step, earlier.name);
     throw cannotMove(
-      `The server has the database of a later move than the old server knows of, which may hold newer data. ${dropAdvice}`,
+      `Database ${earlier.name} on ${step.server.label} is from a later move than the old server knows of, and may hold newer data. ${DROP_BY_HAND}`,
     );
   }
   await remove(step, earlier);
-}
-
-function askToDrop({ server }: Step, name: string): string {
-  return askToRun(`DROP DATABASE ${identifier(name)}`, `on ${server.label} only, to discard it for good`);
 }
 
 /**
@@ -337,6 +336,6 @@ async function remove({ session }: Step, found: CatalogEntry): Promise<void> {
     owns: [],
     hasObjects: true,
   };
-  const created = { ...found, database: { ...found.database, dropStatement: undefined } };
+  const created = { ...found, database: { ...found.database, dropAdvice: undefined } };
   await destroy(session, created, found.record, found.row.has_role ? [...roles, owner] : roles);
 }

@@ -4,9 +4,10 @@
  * @module
  */
 import { TRANSFER_LIMITS } from "../../../api/transfer_schema.ts";
+import { asciiSql } from "../../../util/pasted_sql.ts";
 import { askToRun } from "../../sql/servers.ts";
-import { administratorsRoles, asciiIdentifier, EXISTING } from "./needed_roles.ts";
-import { RECORDS } from "../statements.ts";
+import { administratorsRoles, EXISTING } from "./needed_roles.ts";
+import { identifier, RECORDS } from "../statements.ts";
 import type { Step } from "../transfer/step.ts";
 import { IS_CREATED } from "../usernames.ts";
 import { cannotMove, MAX_REFUSAL } from "./errors.ts";
@@ -56,8 +57,10 @@ async function roleFixes({ session }: Step, source: Blueprint) {
     );
   }
   const missing = grantees.filter((role) => !existing.some(({ name }) => name === role));
+  // After the move, these names are in service. A single statement then fails as a whole, because the owner has a database.
+  const drop = asciiSql(`DROP ROLE ${namesakes.map(({ name }) => identifier(name)).join(", ")}`);
   return [
-    ...namesakes.map(({ name }) => ({ effect: DROPS, sql: `DROP ROLE ${asciiIdentifier(name)}` })),
-    ...missing.map((name) => ({ effect: CREATES, sql: `CREATE ROLE ${asciiIdentifier(name)} NOLOGIN` })),
+    ...namesakes.length > 0 ? [{ effect: DROPS, sql: drop }] : [],
+    ...missing.map((name) => ({ effect: CREATES, sql: asciiSql(`CREATE ROLE ${identifier(name)} NOLOGIN`) })),
   ];
 }

@@ -10,7 +10,7 @@ import type { Writer } from "../../sql/undelete.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf } from "../catalog/rows.ts";
 import type { Session } from "../session.ts";
-import { identifier } from "../statements.ts";
+import { endSessionsByHand, identifier, literal } from "../statements.ts";
 import { IS_OPERATOR } from "../usernames.ts";
 import { visit, visitorName } from "../users/visit.ts";
 import { MEMBERS } from "../users/writers.ts";
@@ -95,8 +95,7 @@ export async function inspectWriters(
  * Selects what could still commit a write to database $1. It skips the sessions of $2, and includes all of $3.
  * A session whose login can no longer connect may still act as a role that the login has lost.
  */
-const OPEN_WRITES = `SELECT format('Session %s of role %I', pid, rolname) AS what,
-  format('SELECT pg_catalog.pg_terminate_backend(%s)', pid) AS fix
+const OPEN_WRITES = `SELECT format('Session %s of role %I', pid, rolname) AS what, pid
 FROM pg_stat_activity JOIN pg_roles r ON r.oid = usesysid
 WHERE datname = $1 AND (rolname = ANY($3)
   OR rolname <> ALL($2) AND (backend_xid IS NOT NULL OR pg_has_role(r.oid, 'pg_write_all_data', 'MEMBER')
@@ -113,8 +112,11 @@ export async function openWrite(
   own: readonly string[],
   stopped: readonly string[] = [],
 ): Promise<string | undefined> {
-  const [row] = await session.query<{ what: string; fix: string | null }>(OPEN_WRITES, [name, own, stopped]);
+  const [row] = await session.query<{ what: string; pid: number | null }>(OPEN_WRITES, [name, own, stopped]);
   if (row === undefined) return undefined;
-  const fix = row.fix === null ? "Commit it or roll it back." : askToRun(row.fix, "unless it ends by itself");
+  const end = endSessionsByHand(`pid = ${row.pid} AND datname = ${literal(name)}`); // Process IDs are reused.
+  const fix = row.pid === null
+    ? "Commit it or roll it back."
+    : askToRun(end, "to end the session and roll back its work");
   return `${row.what} could write during the move. ${fix}`;
 }

@@ -4,7 +4,7 @@
  * @module
  */
 import { replacedOf, timeOf, withRecreation } from "../catalog/siblings.ts";
-import { cannotRestore } from "../transfer/checks.ts";
+import { cannotRestore, DISK_GUIDE } from "../transfer/checks.ts";
 import { readOwned } from "../transfer/request.ts";
 import type { Step } from "../transfer/step.ts";
 import { regainRoles } from "../users/altered_users.ts";
@@ -17,7 +17,7 @@ export async function purgeReplaced(step: Step, owner: string, name: string): Pr
   if (replaced === undefined) return;
   if (found.conflict !== undefined) throw cannotRestore(found.conflict);
   if (replaced.windowSeconds === undefined) {
-    throw cannotRestore(`The replaced database is kept until an administrator runs: DROP DATABASE ${name};`);
+    throw cannotRestore(`The replaced database is kept until someone drops it. See ${DISK_GUIDE}.`);
   }
   if (!found.exists || Date.parse(withRecreation(found)?.recreatedAt ?? "") >= timeOf(name)) {
     throw cannotRestore("The replaced database is kept, because the live one has since been dropped.");

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { asciiSql, pinnedBlock } from "../../../util/pasted_sql.ts";
 import { printable } from "../../classify.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
@@ -98,7 +99,7 @@ export async function settingNotices(
   );
   return row!.refused.map((n) => changes[n]!).map((change) =>
     `The operator may not carry over the setting ${printable(change.name)}. ` +
-    askToRun(printable(advice(found, change), 1_024), "after the restore")
+    askToRun(asciiSql(advice(found, change)), "after the restore")
   ).concat(tooLong);
 }
 
@@ -113,6 +114,5 @@ function advice(found: CatalogEntry, change: Change): string {
     `AND setrole = ${role === null ? 0 : `${literal(identifier(role))}::regrole`} ` +
     `AND s ^@ ${literal(`${name}=`)} ORDER BY datname DESC LIMIT 1`;
   const set = literal(`${alter(found.name, role)} SET ${identifier(name)} = `);
-  const block = literal(`BEGIN EXECUTE ${set} || quote_literal((${read})); END`);
-  return `SET search_path = pg_catalog; DO ${block}`;
+  return pinnedBlock(`EXECUTE ${set} || quote_literal((${read}))`);
 }

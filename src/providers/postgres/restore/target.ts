@@ -15,6 +15,7 @@ import type { Session } from "../session.ts";
 import { grantConnect, HALF_DROPPED, saveRecord } from "../statements.ts";
 import {
   checkSessions,
+  lastPlaceNotices,
   lossNotices,
   requireFillable,
   requireReplaced,
@@ -135,6 +136,7 @@ async function losses(
   return [
     ...ownerChangeNotices(unlisted),
     ...await lossNotices(session, found, source),
+    ...lastPlaceNotices(found),
     ...await settingNotices(session, found),
   ];
 }

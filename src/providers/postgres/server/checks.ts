@@ -50,7 +50,7 @@ export async function checkServer(
   const { template = "template0" } = parameters;
   const row = (await session.query<Row>(FACTS, [template]))[0]!;
   if (!row.identifiable && address.identity === undefined) {
-    const fix = askToRun(`GRANT EXECUTE ON FUNCTION pg_control_system() TO ${row.role}`);
+    const fix = askToRun(`GRANT EXECUTE ON FUNCTION pg_catalog.pg_control_system() TO ${row.role}`);
     const text = `The operator cannot read the server's identity. ${fix} Or set the option identity.`;
     throw new ProviderError("retryable", text, { code: "SetupProblem" });
   }
@@ -63,8 +63,10 @@ export async function checkServer(
     row.inspectable && await session.alongside((inner) => triggerProblem(inner, template), template)
       .catch((error: unknown) => isStatementError(error) ? undefined : Promise.reject(error)),
     await localeProblem(session, parameters),
-    row.refuses_hashes && "credcheck refuses hashed passwords. " +
-      askToRun("ALTER SYSTEM SET credcheck.encrypted_password_allowed = on; SELECT pg_reload_conf()"),
+    row.refuses_hashes && "credcheck refuses hashed passwords. The SQL lets every role set one, unchecked. " +
+      askToRun(
+        "ALTER SYSTEM SET credcheck.encrypted_password_allowed = on; SELECT pg_catalog.pg_reload_conf()",
+      ),
   ];
   const outdated = `PostgreSQL ${major}.${minor} lets a second login create tables that the database's ` +
     `other logins cannot read. Ask an administrator to upgrade to ${major}.${MINIMUM_MINOR[major]} or later.`;
@@ -78,11 +80,11 @@ function templateUseProblem(row: Row, template: string, wanted: Locale): string 
   const name = identifier(template);
   if (row.copyable === null) {
     return `The template ${name} does not exist. ` +
-      askToRun(`CREATE DATABASE ${name} IS_TEMPLATE true; ${closeTemplate(name)}`);
+      askToRun(`CREATE DATABASE ${name} TEMPLATE template0 IS_TEMPLATE true; ${closeTemplate(name)}`);
   }
   if (!row.copyable) {
     const advice = askToRun(`ALTER DATABASE ${name} IS_TEMPLATE true`);
-    return `The operator cannot use the template ${name}. ${advice}`;
+    return `The operator cannot use the template ${name}. The SQL gives its contents to every new tenant, and to any role with CREATEDB. ${advice}`;
   }
   const key = (["encoding", "locale", "collation"] as const).find((k) => (wanted[k] ?? row[k]) !== row[k]);
   if (key === undefined || template === "template0") return undefined;

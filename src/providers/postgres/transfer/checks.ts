@@ -4,12 +4,14 @@
  * @module
  */
 import { MAX_ADVICE, TAG } from "../../../api/constants.ts";
+import { formatDuration } from "../../../util/format_duration.ts";
+import { asciiSql } from "../../../util/pasted_sql.ts";
 import { messageOf } from "../../../util/text.ts";
 import { printable } from "../../classify.ts";
 import { movedTo, ProviderError } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { type Replaced, replacedOf } from "../catalog/siblings.ts";
+import { type Replaced, replacedOf, timeOf } from "../catalog/siblings.ts";
 import { DROPPED } from "../catalog/state.ts";
 import { borrowedRightsNotices } from "../dump/borrowed_rights.ts";
 import type { Description } from "../dump/description.ts";
@@ -31,6 +33,9 @@ import type { Step } from "./step.ts";
 /** How many replaced databases one database can have. */
 export const MAX_REPLACED = 3;
 
+/** Says how to list and drop replaced databases. */
+export const DISK_GUIDE = "docs/tasks/developer/copy-and-restore.md#free-the-disk";
+
 /** Returns the error for a restore that cannot work. */
 export function cannotRestore(why: string): ProviderError {
   return new ProviderError("rejected", printable(why, MAX_ADVICE), {
@@ -49,8 +54,10 @@ UNION ALL SELECT format('subscription %I', subname), format('DROP SUBSCRIPTION %
 async function replicationProblems(session: Session, { name }: CatalogEntry): Promise<string[]> {
   const rows = await session.query<Record<"what" | "fix", string>>(REPLICATION, [name]);
   return rows.map(({ what, fix }) =>
-    `A restore or a move would break the ${what}. Stop that replication first, and set it up again afterward. ` +
-    askToRun(fix, `in database ${name}`)
+    `A restore or a move would break the ${
+      printable(what, 80)
+    }. Stop that replication first, and set it up again afterward. ` +
+    "Its receiver loses the changes that it has not read. " + askToRun(asciiSql(fix), `in database ${name}`)
   );
 }
 
@@ -127,18 +134,33 @@ function nounOf({ backup }: Description): string {
 export function requireFillable(found: CatalogEntry, source: Description): void {
   requireLoadable(found, source);
   const replaced = replacedOf(found);
-  if (found.exists && replaced.length >= MAX_REPLACED) {
-    // The original, which came from no restore, ranks last. After an undo, it is not the oldest.
-    const briefest = replaced.reduce((a, b) => (a.servedMs ?? Infinity) < (b.servedMs ?? Infinity) ? a : b);
-    throw cannotRestore(
-      `Earlier restores have left ${replaced.length} replaced databases, and no more can be kept. ` +
-        "You can still restore any of them. " +
-        askToRun(
-          `DROP DATABASE ${briefest.name}`,
-          "to discard for good the one that was in service for the shortest time",
-        ),
-    );
-  }
+  if (!found.exists || replaced.length < MAX_REPLACED) return;
+  // Any of them can hold the only copy of some rows, so a person must choose.
+  const { [TAG.crName]: name, [TAG.namespace]: namespace } = found.database.tags;
+  throw cannotRestore(
+    `No more than ${MAX_REPLACED} replaced databases can be kept: ${
+      replaced.map(describeReplaced).join(", ")
+    }. ` +
+      `You can still restore each of them. See ${DISK_GUIDE}. To discard the one that you choose, for good: ` +
+      `kubectl edb connect ${name} -n ${namespace} -- -c 'DROP DATABASE <name>'`,
+  );
+}
+
+function describeReplaced({ name, servedMs }: Replaced): string {
+  const time = new Date(timeOf(name)).toISOString().replace(/T(.*)\..*/, " $1 UTC");
+  const used = servedMs === undefined
+    ? "an unknown time, may be the original"
+    : formatDuration(Math.max(servedMs, 1_000));
+  return `${name} (replaced ${time}, used for ${used})`;
+}
+
+/** Warns if the data that a restore replaces takes the last place. */
+export function lastPlaceNotices(found: CatalogEntry): string[] {
+  if (replacedOf(found).length !== MAX_REPLACED - 1) return [];
+  return [
+    `This restore takes the last of ${MAX_REPLACED} places for replaced data. ` +
+    `Until a place is free, only replaced data can be restored. See ${DISK_GUIDE}.`,
+  ];
 }
 
 /** Returns the replaced database that is this restore point. Throws `rejected` if it is gone. */

@@ -8,16 +8,9 @@
  */
 import { shortChecksum } from "../../../util/checksum.ts";
 import { printable } from "../../classify.ts";
-import { askToRun } from "../../sql/servers.ts";
 import { collationProblem, EXTENSIONS_GUIDE } from "../catalog/template.ts";
 import type { Description, LocaleOptions } from "../dump/description.ts";
-import {
-  type Contents,
-  installStatements,
-  listed,
-  missingExtensions,
-  withWholeStatements,
-} from "../dump/fidelity.ts";
+import { type Contents, installAdvice, listed, missingExtensions } from "../dump/fidelity.ts";
 import { readLocale } from "./locale.ts";
 import type { Step } from "./step.ts";
 
@@ -43,11 +36,9 @@ export function extensionProblem({ server }: Step, source: Contents, target: Con
   const guide = isNew
     ? `The class has none, so first create one as described in ${EXTENSIONS_GUIDE}.`
     : `See ${EXTENSIONS_GUIDE}.`;
-  const where = `as a superuser, in ${isNew ? "the template" : printable(template)} on each server`;
-  return withWholeStatements(
-    installStatements(source, target),
-    (statements) => `${cause} ${guide} ${askToRun(statements.join("; "), where)}`,
-  );
+  const effect = "Every tenant's new databases then get what the template has.";
+  const where = `in ${isNew ? "the template" : printable(template)} on each server`;
+  return installAdvice(`${cause} ${guide} ${effect}`, where, source, target);
 }
 
 /** Returns the cause and the fix if no database with this locale can be made from the template. */

@@ -29,6 +29,7 @@ export async function sessionProblem(
   return {
     message:
       `The operator cannot end the sessions of ${names}, so a restore or an import's move fails while one is open. ` +
+      "The SQL lets it end any session on the server, except a superuser's. " +
       askToRun(`GRANT pg_signal_backend TO ${identifier(row.operator)}`, "on the database's server"),
     isConnected: logins.some(({ connected }) => connected),
   };

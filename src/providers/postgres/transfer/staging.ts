@@ -6,6 +6,7 @@
 import type { Differences } from "../../provider.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { siblingsOf } from "../catalog/siblings.ts";
+import { CLEAN_TEMPLATE_GUIDE } from "../catalog/template.ts";
 import type { Step } from "./step.ts";
 import { dropLogin } from "../dump/access.ts";
 import { type Description, encodingFor, type LocaleOptions, searchPathFor } from "../dump/description.ts";
@@ -78,7 +79,7 @@ export async function makeStaging(
   if (staging.isOpen && found.record!.users?.some(({ access }) => access !== "Owner")) {
     const fix = "GRANT ALL ON SCHEMA public TO pg_database_owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC";
     notices.push(
-      "Every user will be able to create objects in the schema public. " +
+      "Every user will be able to create objects in the schema public. The SQL leaves that to the owner. " +
         askToRun(fix, `in the database, after the ${isMove ? "move" : "restore"}`),
     );
   }
@@ -111,7 +112,8 @@ async function createFitting(
   if (seeded.empty) return seeded;
   if (isRequired) {
     const describe = (inner: Session) => describeTemplateObjects(inner, template);
-    throw cannotRestore((await visit(session, found, describe, { database: name, isSibling: true })).withFix);
+    const cause = await visit(session, found, describe, { database: name, isSibling: true });
+    throw cannotRestore(`${cause} Ask an administrator to follow ${CLEAN_TEMPLATE_GUIDE}.`);
   }
   await dropSibling(session, found, { name, limit: -1 });
   return await createEmpty(step, found, name, source, locale);

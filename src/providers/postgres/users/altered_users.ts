@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { asciiSql } from "../../../util/pasted_sql.ts";
 import { printable } from "../../classify.ts";
 import { ProviderError } from "../../provider.ts";
 import { allLogins, enabledIn, SLOTS, userAt } from "../../sql/logins.ts";
@@ -14,7 +15,7 @@ import { requireOwnerRole } from "./imported.ts";
 import { CHOSEN, IS_CREATED, IS_OPERATOR } from "../usernames.ts";
 import { groupOf, isCreated, usernameOf } from "../catalog/rows.ts";
 import type { Session } from "../session.ts";
-import { disableLogin, identifier, joinRole, literal, markLogin } from "../statements.ts";
+import { disableLogin, endSessionsByHand, identifier, joinRole, literal, markLogin } from "../statements.ts";
 import { versionOf } from "../catalog/versions.ts";
 
 /** How many roles one statement names, so that it fits into a condition. The next attempt names the rest. */
@@ -126,19 +127,23 @@ export async function refuseRenamed(
     if (role === undefined) continue;
     if (role.name === chosenName) {
       const cause = `Role ${identifier(role.name)} lacks the comment that marks it as the operator's.`;
-      throw altered(cause, markLogin(role.name, found.key, n));
+      throw altered(
+        `${cause} With the comment, the tenant gets that role.`,
+        markLogin(role.name, found.key, n),
+      );
     }
     throw altered(
       `A login with ${access} access is missing, and role ${identifier(role.name)} has that access. ` +
-        "It may be the same login, with another name or without its comment.",
-      `${disableLogin(role.name)}; ` +
-        `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = ${literal(role.name)}`,
+        "It may be the same login, with another name or without its comment. " +
+        "The SQL removes its password, and keeps it out of every database on the server.",
+      `${disableLogin(role.name)}; ${endSessionsByHand(`usename = ${literal(role.name)}`)}`,
     );
   }
 }
 
 function altered(cause: string, fix: string): ProviderError {
-  return new ProviderError("rejected", printable(`${cause} ${askToRun(fix)}`, 1_024), {
+  return new ProviderError("rejected", printable(`${cause} ${askToRun(asciiSql(fix))}`, 1_024), {
     code: "LoginAltered",
+    maxLength: 1_024,
   });
 }

@@ -5,8 +5,9 @@
  * @module
  */
 import type { Access } from "../../../api/users.ts";
+import { asciiSql } from "../../../util/pasted_sql.ts";
 import { printable } from "../../classify.ts";
-import { askToRun } from "../../sql/servers.ts";
+import { askToRun, REPAIR_GUIDE } from "../../sql/servers.ts";
 import type { Session } from "../session.ts";
 import { asRole, identifier, literal } from "../statements.ts";
 
@@ -125,7 +126,7 @@ export async function excessOf(inner: Session, login: string, access: Access): P
 }
 
 /**
- * Like {@linkcode excessOf}, with the statements that end the excess and take nothing from the owner role. It names
+ * Like {@linkcode excessOf}, with a fix that takes nothing from the owner role. It names
  * an import's `oldLogins`, which may depend on a grant to `PUBLIC`.
  */
 export async function excessProblem(
@@ -139,9 +140,13 @@ export async function excessProblem(
   const { what, prefix, rights, revocable, shared, database } = excess;
   const revoke = `${prefix}REVOKE ${rights} FROM PUBLIC, ${identifier(group)}, ${identifier(login)} CASCADE`;
   const keep = shared ? `${prefix}GRANT ${rights} TO ${identifier(owner)}; ` : "";
-  const fix = revocable
-    ? `Connect as the main user to run: ${revoke};`
-    : askToRun(keep + revoke, `in database ${database}`);
+  let fix = `Ask an administrator to follow ${REPAIR_GUIDE}#a-user-has-too-many-privileges.`;
+  if (revocable) fix = `Connect as the main user to run: ${asciiSql(revoke)};`;
+  else if (rights === "CREATE ON SCHEMA public") {
+    fix = `Only the owner and roles with their own grant keep that. ${
+      askToRun(keep + revoke, `in database ${database}`)
+    }`;
+  }
   const affected = printable(oldLogins.filter((name) => name !== owner).join(", "), 150);
   const warning = affected && `First grant that to those of these logins that need it: ${affected}. `;
   return printable(`A ${access} login can ${what}. ${warning}${fix}`, 1_024);

@@ -24,14 +24,15 @@ export const MEMBERS =
       THEN ' GRANTED BY ' || grantor::regrole END) END)
   FROM inheritors JOIN pg_auth_members m ON roleid = id WHERE NOT ${IS_OPERATOR("m.member")}
     AND NOT to_jsonb(m) @> '{"set_option": false, "inherit_option": false}')
-SELECT rolname::text AS login, coalesce(fix, format('ALTER ROLE %I NOLOGIN', rolname)) AS fix
+SELECT rolname::text AS login, fix
 FROM inheritors JOIN pg_roles r ON r.oid = id WHERE rolcanlogin AND NOT rolsuper AND NOT ${
     IS_OPERATOR("r.oid")
   }`;
 
 /** Selects those of the logins $1 that own a table of the current database, or were granted writes to one. The session acts as the owner, whose members were already checked. */
 const GRANTEES =
-  `SELECT rolname::text AS login, format('ALTER ROLE %I NOLOGIN', rolname) AS fix FROM pg_roles r
+  `SELECT rolname::text AS login, (SELECT format('REVOKE CONNECT ON DATABASE %I FROM %I', datname, rolname) FROM pg_database
+  WHERE datname = current_database() AND makeaclitem(r.oid, datdba, 'CONNECT', false) = ANY(datacl)) AS fix FROM pg_roles r
 WHERE rolname = ANY($1) AND EXISTS (SELECT FROM pg_class c, aclexplode(coalesce(relacl, acldefault('r', relowner)))
   WHERE c.oid >= 16384 AND privilege_type IN ('INSERT', 'UPDATE', 'DELETE') AND grantee <> 0
     AND pg_has_role(r.oid, grantee, 'MEMBER') AND NOT pg_has_role(grantee, 'MEMBER'))`;

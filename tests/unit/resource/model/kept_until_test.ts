@@ -61,7 +61,7 @@ for (const [kind, data] of Object.entries({ moved, replaced: replaced() })) {
 }
 row("a failed successor", { ...moved, successor: "outOfService" }, { keep: "successorDamaged" });
 row("a deleted successor", { ...locked(), successor: "released" }, { keep: "successorReleased" });
-row("an import", locked({ dropStatement: "DROP DATABASE legacy;" }), { keep: "imported" });
+row("an import", locked({ dropAdvice: "DROP DATABASE legacy;" }), { keep: "imported" });
 row("a deleted database after its window", locked(), DUE);
 row("a deleted database within its window", locked({ lock: lockUntil(9) }), {
   expiresAt: day(9),

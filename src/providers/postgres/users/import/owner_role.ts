@@ -12,7 +12,7 @@ import { identifier, literal, RECORDS, SIBLINGS } from "../../statements.ts";
 import { closing } from "./guests.ts";
 import { handover, keptObjects, membership } from "./handover.ts";
 import { heldByObstacles, UNSURVEYED } from "./obstacles.ts";
-import { describeRemedies, type Remedy } from "./remedy.ts";
+import { describeRemedies, named, type Remedy } from "./remedy.ts";
 import { type Survey, surveyOf } from "./survey.ts";
 
 /** A role as the owner of a database. `dedicated` is a free name for a new one. The names are quoted for SQL. */
@@ -116,7 +116,7 @@ function adviceFromOutside({ name, record, row }: CatalogEntry, owner: Owner): s
   if (record === undefined) return describeRemedies(remedies);
   const forgetting: Remedy = {
     sentences: ["DELETE removes the operator's record of the former owner."],
-    statements: [`DELETE FROM ${RECORDS} WHERE database = ${literal(name)}`],
+    statements: [`DELETE FROM ${row.store}.${RECORDS} WHERE database = ${literal(name)}`],
   };
   return describeRemedies([...remedies, forgetting], row.store!);
 }
@@ -127,7 +127,7 @@ function adviceFromOutside({ name, record, row }: CatalogEntry, owner: Owner): s
  */
 function changeOwner(owner: Owner, next: Owner | undefined): [Remedy, Remedy] {
   const { database, operator, dedicated } = owner;
-  const example = owner.elsewhere === null ? "" : `, for example in ${owner.elsewhere}`;
+  const example = owner.elsewhere === null ? "" : `, for example in ${named([{ name: owner.elsewhere }])}`;
   const cause = isConfined(owner)
     ? `The operator may not manage database ${database}.`
     : `The owner role ${owner.name} has privileges outside database ${database}${example}, and the login in the connection Secret would get them.`;

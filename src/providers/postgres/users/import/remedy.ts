@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { dollarQuoteFor } from "../../../../util/text.ts";
+import { asciiSql, pinnedBlock } from "../../../../util/pasted_sql.ts";
 import { askToRun } from "../../../sql/servers.ts";
 import { literal } from "../../statements.ts";
 
@@ -29,7 +29,7 @@ export const MAX_NAMES = 40;
 
 /** Joins names for a sentence. A guest can choose an object's name, which must not pass for advice. */
 export function named(items: readonly { readonly name: string }[]): string {
-  const names = items.slice(0, MAX_NAMES).map(({ name }) => name.replace(/[^\p{L}\d_ ."@-]/gu, "?"));
+  const names = items.slice(0, MAX_NAMES).map(({ name }) => name.replace(/[^\p{L}\d_ ."@$-]/gu, "?"));
   return names.join(", ") + (items.length > MAX_NAMES ? " and more" : "");
 }
 
@@ -48,13 +48,15 @@ export function describeRemedies(remedies: readonly Remedy[], database?: string)
   }
   if (statements.length === 0) return sentences.join(" ");
   const isAtomic = queries.length > 0 || remedies.some(({ mustSucceed }) => mustSucceed);
-  const sql = isAtomic ? block(statements.join("; ")) : statements.join("; ");
-  return [...sentences, askToRun(sql, database && `in database ${database}`)].join(" ");
+  const sql = isAtomic ? pinnedBlock(statements.join("; ")) : statements.join("; ");
+  const where = database && `in database ${named([{ name: database }])}`;
+  // The guide collects only the messages with this start in `advice.sql`.
+  return ["The import needs SQL.", ...sentences, askToRun(asciiSql(sql), where)].join(" ");
 }
 
-/** Returns PL/pgSQL that ends the block in any other database, and keeps later names from resolving to a tenant's objects. */
+/** Returns PL/pgSQL that ends the block in any other database. */
 function stopOutside(database: string): string {
-  return "SET LOCAL search_path = pg_catalog, pg_temp; " +
+  return "SET LOCAL quote_all_identifiers = off; " +
     `IF quote_ident(current_database()) <> ${literal(database)} THEN ` +
     "RAISE WARNING 'This is another database, so no object was changed'; RETURN; END IF";
 }
@@ -62,16 +64,15 @@ function stopOutside(database: string): string {
 /**
  * Returns PL/pgSQL that runs what the queries select. Changing a table's owner locks the table. The code releases its
  * locks and tries again long before the server would end one of the application's transactions as a deadlock.
+ *
+ * A tenant that renames a schema meanwhile could point a statement at another role's object. Only a superuser can
+ * take the lock that prevents that.
  */
 function executing(queries: readonly string[]): string {
   const loops = queries.map((query) => `FOR step IN ${query} LOOP EXECUTE step; END LOOP;`).join(" ");
   return `SET LOCAL lock_timeout = 100;
-    FOR attempt IN 1..100 LOOP DECLARE step pg_catalog.text; BEGIN ${loops} EXIT;
+    FOR attempt IN 1..100 LOOP DECLARE step pg_catalog.text; BEGIN
+    IF has_table_privilege('pg_namespace', 'UPDATE') THEN LOCK pg_namespace IN SHARE MODE; END IF; ${loops} EXIT;
     EXCEPTION WHEN lock_not_available THEN IF attempt = 100 THEN RAISE; END IF; PERFORM pg_sleep(0.2);
     END; END LOOP`.replace(/\n */g, " ");
-}
-
-function block(code: string): string {
-  const quote = dollarQuoteFor(code);
-  return `DO ${quote}BEGIN ${code}; END ${quote}`;
 }
