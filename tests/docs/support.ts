@@ -28,7 +28,12 @@ export async function readSection(path: string, heading: string): Promise<string
   return section;
 }
 
-/** Returns the page's first code block that contains `words`. */
-export async function blockWith(page: string, words: string): Promise<string> {
-  return codeBlocks(await read(page)).find(({ text }) => text.includes(words))!.text;
+/** Returns the page's first code block that contains `words`. `names` has replacements for the example's whole words. */
+export async function blockWith(
+  page: string,
+  words: string,
+  names: Readonly<Record<string, string>> = {},
+): Promise<string> {
+  const { text } = codeBlocks(await read(page)).find(({ text }) => text.includes(words))!;
+  return text.replace(/\w+/g, (word) => Object.hasOwn(names, word) ? names[word]! : word);
 }

@@ -11,11 +11,12 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { blockWith, codeBlocks, readSection } from "../../docs/support.ts";
 import { LONG } from "../../support/long.ts";
 import { isSleeping } from "../move/rig.ts";
+import { paste } from "../postgres/paste.ts";
 import { leftovers, OPERATOR, sql } from "../postgres/support.ts";
 import { hold } from "../postgres/tenants.ts";
 import { succeeds } from "../support/helm.ts";
 import { INSTALLATIONS } from "../support/local_jobs.ts";
-import { fixIn } from "../support/managed.ts";
+import { cureFor } from "../support/managed.ts";
 import { CLASSES, classReaches, request, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
 import { freePorts, startBackground, stopBackground } from "../support/process.ts";
@@ -54,8 +55,7 @@ Deno.test("a server with other tools", async (t) => {
   const [port] = freePorts(1) as [number];
   const pooled = async () => app.query("TABLE orders", { ...await app.secret(), port: `${port}` });
   const poolerWorks = () => until("a pooled login", () => pooled().then(() => true, () => false));
-  const reinstall = (warning: string) =>
-    app.admin(`${fixIn(warning).join("; ")}; DROP SCHEMA pooler; ${LOOKUP}`);
+  const reinstall = () => app.admin(`DROP FUNCTION pooler.lookup; DROP SCHEMA pooler; ${LOOKUP}`);
 
   await step("a restore warns that a pooler's lookup stops working, and gives the cure", async () => {
     const { dir } = server;
@@ -84,7 +84,7 @@ auth_type = scram-sha-256\nauth_user = pooler\nauth_query = SELECT * FROM pooler
       );
     });
     await assertRejects(pooled);
-    await reinstall(warning!);
+    await reinstall();
     await poolerWorks();
   });
 
@@ -113,10 +113,13 @@ auth_type = scram-sha-256\nauth_user = pooler\nauth_query = SELECT * FROM pooler
       for (const text of [message, await refusal(RESTORE)]) {
         assertMatch(
           text,
-          /view public\.lag.*postgres\.md#templates/s,
+          /view public\.lag.*#clean-a-template/s,
         );
       }
-      await sql(server, message.match(/DROP .*?;/g)!.join(""), { database: template });
+      const cure = await cureFor(message, "", { tools: "helpers" });
+      await paste(server, cure.replace("EVENT TRIGGER IF EXISTS audit", "VIEW public.lag"), {
+        database: template,
+      });
       const reference = "docs/reference/postgres.md";
       assertMatch(
         await readSection(reference, "Parameters"),
@@ -125,7 +128,7 @@ auth_type = scram-sha-256\nauth_user = pooler\nauth_query = SELECT * FROM pooler
       await sql(server, await blockWith(reference, "ALLOW_CONNECTIONS false"));
       await failOver();
       await restore();
-      await reinstall((await ns.get("db"))!.status!.transferHistory![0]!.notices![0]!);
+      await reinstall();
       await poolerWorks();
     },
   );

@@ -1,9 +1,10 @@
 /** What the PostgreSQL provider backs up, what its trials find, and what its restores bring back. @module */
-import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { ALTERNATE, READER, WRITER } from "../../support/logins.ts";
 import { CALL, failure, waitFor } from "../../support/provider_calls.ts";
 import { newCopy } from "../postgres/copies.ts";
+import { paste, pasteAdvice, pasteCure } from "../postgres/paste.ts";
 import { newImport } from "../postgres/restores.ts";
 import {
   leftovers,
@@ -11,13 +12,14 @@ import {
   OPERATOR,
   providerOn,
   requestFor,
+  selectGroupOf,
   sql,
   STORE,
   TRANSFER_MAJORS,
 } from "../postgres/support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
 import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
-import { findings, fixIn } from "../support/managed.ts";
+import { findings, fixIn, REPAIRS } from "../support/managed.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
 import { assertRefused } from "../support/refusals.ts";
@@ -129,7 +131,7 @@ Deno.test("an import is backed up whoever uses it, and returns as it was after a
 withLive("a backup has the rows that forced row-level security hides", async (db, server) => {
   await db.sql(`INSERT INTO t VALUES (2); CREATE POLICY one ON t USING (n = 1);
     ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE MATERIALIZED VIEW v AS TABLE t`);
-  await db.admin(advice((await failure(db.backUp())).message));
+  await pasteAdvice(server, (await failure(db.backUp())).message);
   const backup = await db.backUp();
   await sql(server, `ALTER ROLE "${OPERATOR.user}" NOBYPASSRLS`);
   await db.restoreBackup(backup);
@@ -144,16 +146,74 @@ withLive("no backup asks to suspend forced row-level security", async (db) => {
   assertNotMatch(message, /NO FORCE/);
 }, [15]);
 
-withLive("unreadable tables are refused, with the statements that cure that", async (db) => {
+withLive("unreadable tables are refused, and the guide hands over their schema", async (db, server) => {
   await db.admin(`CREATE SCHEMA "Audit"; CREATE VIEW private AS SELECT 1;
     DO $$ BEGIN FOR n IN 1..20 LOOP EXECUTE format('CREATE TABLE "Audit".t%s (id serial)', n); END LOOP; END $$;
     INSERT INTO "Audit".t1 VALUES (7); ALTER TABLE "Audit".t1 ENABLE ROW LEVEL SECURITY`);
-  await db.admin(advice((await failure(db.backUp())).message));
+  assertMatch((await failure(db.backUp())).message, /Audit/);
+  await pasteCure(server, `${REPAIRS}#another-role-owns-the-database`, db.login, "DO $$", {
+    public: '"Audit"',
+  });
   assertEquals(await db.sql("SELECT has_table_privilege('private', 'SELECT') AS leaks"), [{ leaks: false }]);
-  await db.admin(advice((await failure(db.backUp())).message));
   await db.restoreBackup(await db.backUp());
   assertEquals(await db.sql('TABLE "Audit".t1'), [{ id: 7 }]);
 }, [15, 18]);
+
+withLive(
+  "the guide cures each unreadable object, and opens no schema of an administrator",
+  async (db, server) => {
+    await db.admin(
+      "CREATE SCHEMA tools; CREATE FUNCTION tools.lookup() RETURNS name SECURITY DEFINER RETURN current_user",
+    );
+    for (
+      const [create, words] of [
+        ["CREATE TABLE tools.heartbeat ()", "DROP TABLE"],
+        ["CREATE TABLE invoices (id serial); INSERT INTO invoices DEFAULT VALUES", "OWNER TO"],
+        ["SELECT lo_from_bytea(77, 'kept')", "LARGE OBJECT"],
+      ]
+    ) {
+      await db.admin(create!);
+      await pasteCure(server, (await failure(db.backUp())).message, db.login, words, { uploader: "admin" });
+      await assertRejects(() => db.sql("SELECT tools.lookup()"), Error, "permission denied");
+    }
+    await db.restoreBackup(await db.backUp());
+    assertEquals(await db.sql("SELECT id, encode(lo_get(77), 'escape') AS text FROM invoices"), [{
+      id: 1,
+      text: "kept",
+    }]);
+  },
+);
+
+withLive("a tenant's code cannot write while the Job checks whether the database is empty", async (db) => {
+  // The planner evaluates an index's predicate. `pg_dump` itself has a read-only transaction.
+  await db.sql(`CREATE TABLE calls (who name); CREATE TABLE config (n int);
+    CREATE FUNCTION write() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
+      INSERT INTO public.calls VALUES (session_user); RETURN true;
+      EXCEPTION WHEN read_only_sql_transaction THEN RETURN true; END $$;
+    CREATE FUNCTION hook() RETURNS boolean IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN public.write(); END';
+    CREATE INDEX ON config (n) WHERE hook(); DROP TABLE t`);
+  const members = ["TABLE calls", "TABLE config", "FUNCTION write", "FUNCTION hook"];
+  await db.admin(
+    `CREATE EXTENSION pgstattuple; ${
+      members.map((each) => `ALTER EXTENSION pgstattuple ADD ${each};`).join("")
+    }
+    UPDATE pg_extension SET extconfig = ARRAY['config'::regclass], extcondition = '{""}' WHERE extname = 'pgstattuple'`,
+  );
+  await db.backUp();
+  assertEquals(await db.sql("SELECT who FROM calls WHERE who ^@ 'db_copy_'"), []);
+});
+
+withLive("a database that quotes all identifiers keeps its grants and revokes", async (db, server) => {
+  const reader = await db.addLogin(READER);
+  await db.sql(`CREATE TABLE oauth2_tokens (); CREATE TABLE s3_keys ();
+    ALTER DATABASE ${db.login.database} SET quote_all_identifiers = on`);
+  const backup = await db.backUp();
+  const [group] = await sql(server, selectGroupOf(reader.user));
+  await db.sql(`REVOKE ALL ON s3_keys FROM ${group!.name}`);
+  await db.restoreBackup(backup);
+  await sql(server, "TABLE oauth2_tokens", reader);
+  await assertRejects(() => sql(server, "TABLE s3_keys", reader), Error, "permission denied");
+});
 
 withLive(
   "a scheduled dump gives way to a migration's second try, unless it must finish",
@@ -487,7 +547,7 @@ withLive(
     const writer = await db.addLogin(WRITER);
     await db.admin(`GRANT pg_read_server_files TO ${writer.user}`);
     await sql(server, "SELECT lo_from_bytea(77, 'kept')", writer);
-    await sql(server, advice((await failure(db.backUp())).message), writer);
+    await paste(server, advice((await failure(db.backUp())).message), writer);
     await db.backUp();
   },
 );
@@ -559,8 +619,8 @@ withLive(
     assertMatch(await warnings(before), /Look up/);
     const after = await db.backUp();
     await db.admin("CREATE VIEW report AS TABLE t");
-    await db.admin(fixIn((await db.copy()).notices[0]).join("; "));
-    await db.admin("DROP VIEW report"); // The advice has spared it.
+    assertNotMatch((await db.copy()).notices[0]!, /DROP/); // In the source, the lookup still works.
+    await db.admin('DROP FUNCTION "Look up"; DROP VIEW report');
     assertEquals(await warnings(before), "");
     assertMatch(await warnings(after), /Look up/);
   },
@@ -592,7 +652,7 @@ Deno.test("a template with an outdated collation version is named, with the cure
     fix,
   ]);
 
-  await sql(server, fix.join("; "));
+  await paste(server, fix.join("; "));
   await db.restoreBackup(backup);
   await copy.fill(2);
   assertEquals([await db.rows(), (await findings(provider)).closed], [[1], undefined]);

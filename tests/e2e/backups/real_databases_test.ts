@@ -4,9 +4,10 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { FILES } from "../../../src/backups/layout.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { blockWith } from "../../docs/support.ts";
+import { paste } from "../postgres/paste.ts";
 import { sql } from "../postgres/support.ts";
 import { INSTALLATIONS } from "../support/local_jobs.ts";
-import { fixIn } from "../support/managed.ts";
+import { cureFor, fixIn } from "../support/managed.ts";
 import { CLASSES, request } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
 import { run, runOrThrow } from "../support/process.ts";
@@ -21,19 +22,18 @@ Deno.test("backups of real databases", async (t) => {
   const admin = (text: string) => sql(rig.from, text, { database });
   const backedUp = async (expected: string) =>
     messageOf(await ns.reaches("db", "BackedUp", expected), "BackedUp");
-  const follow = async (message: string) => {
+  const follow = async (message: string, install = fixIn(message).join("; ")) => {
     const creation = await blockWith(/docs\/\S+\.md/.exec(message)![0], "CREATE DATABASE");
     const template = /CREATE DATABASE (\w+)/.exec(creation)![1];
     const [, also] = /in database (\w+)\)/.exec(message) ?? [];
-    const install = fixIn(message).join("; ");
     for (const server of [rig.from, rig.to]) {
       if (message.includes("first create one")) {
         const env = { ...shellEnv(`${INSTALLATIONS}/18/bin`), ADMIN_URI: server.url };
         await runOrThrow("sh", ["-c", creation], { env });
       }
-      await sql(server, install, { database: template });
+      await paste(server, install, { database: template });
     }
-    if (also !== undefined) await sql(rig.from, install, { database: also });
+    if (also !== undefined) await paste(rig.from, install, { database: also });
     await request(rig.kube, "PATCH", `${CLASSES}/shared`, { spec: { parameters: { template } } });
   };
   await w.verified(await w.backupAfter(() => w.configure()));
@@ -43,8 +43,8 @@ Deno.test("backups of real databases", async (t) => {
     const backup = await w.backUp();
     const message = await backedUp("False/NotRestorable");
     const refusal = await (await w.ask({ kind: "Restore", point: `backup/${backup}` }))("Refused");
-    assertEquals(fixIn(refusal.message), fixIn(message));
-    await follow(message);
+    assertEquals(await cureFor(refusal.message), await cureFor(message));
+    await follow(message, await cureFor(message, "", { extensions: '"Stats"', vector: "pgstattuple" }));
     await w.verified(backup);
     await backedUp("True/BackedUp");
   });

@@ -1,6 +1,7 @@
 /** Reversible deletion on PostgreSQL, with a real API server, its controllers and the chart's permissions. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { pasteCure } from "../postgres/paste.ts";
 import { leftovers, newServer, OPERATOR, sql, STORE } from "../postgres/support.ts";
 import { outcome } from "../postgres/tenants.ts";
 import { SYSTEM } from "../support/installed.ts";
@@ -109,16 +110,16 @@ export async function undeleteScenarios(t: Deno.TestContext, kube: Kube): Promis
       assertStringIncludes(events.find(({ reason }) => reason === "LoginsKeepAccess")!.message, "backup");
     },
 
-    async "the statements that repair another owner are complete with long names, also while deleting"() {
+    async "the message about another owner is complete with long names, also while deleting"() {
       const [name, dba] = ["n".repeat(63), "d".repeat(63)];
       const { login } = await withData(shared, name, { databaseName: name, recoveryWindow: "0s" });
       await sql(server, `CREATE ROLE ${dba}; ALTER DATABASE ${name} OWNER TO ${dba}`);
       const ending = (text: string) => (resource: ExternalDatabase) =>
         messageOf(resource, "Synced").endsWith(text);
-      const { metadata } = await shared.waitFor(name, ending("too."));
+      const { metadata } = await shared.waitFor(name, ending("#another-role-owns-the-database."));
       await shared.delete(name);
       const message = messageOf(await shared.waitFor(name, ending(`${metadata.uid}.`)), "Synced");
-      await sql(server, /run: (.*;)/.exec(message)![1]!);
+      await pasteCure(server, message, login, "DO $$", { postgres: dba });
       await shared.gone(name);
       assert(!(await leftovers(server)).includes(`role ${login.user}`));
     },

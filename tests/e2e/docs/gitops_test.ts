@@ -10,6 +10,7 @@ import { OPERATOR } from "../postgres/support.ts";
 import { installCrd } from "../support/crd.ts";
 import { applyAll } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
+import { cureFor } from "../support/managed.ts";
 import { classManifest, Namespace, until } from "../support/namespace.ts";
 import { manifest, messageOf } from "../support/operator.ts";
 import { installPlugin } from "../support/plugin.ts";
@@ -180,17 +181,17 @@ Deno.test("following the advice about manifests loses no data", async (t) => {
         providerId: name,
         deletionPolicy: "Delete",
       });
-      const statements = () =>
+      const links = () =>
         purgeReports(app.status.providerId!).flatMap((line) =>
-          /DROP .*;/.exec(Object.values(line).join("\n")) ?? []
+          /docs\/\S+/.exec(Object.values(line).join("\n")) ?? []
         );
       await app.ns.deleteAll();
-      await until("the statement is reported", () => statements().length === 1);
+      await until("the guide is named", () => links().length === 1);
       await app.undo();
       await app.assertRow();
       await app.ns.deleteAll();
-      await until("the statement is reported again", () => statements().length === 2);
-      await server.admin(statements()[1]!);
+      await until("the guide is named again", () => links().length === 2);
+      await server.admin(await cureFor(links()[1], "", { orders: name }));
       await until(
         "its record is removed",
         async () => !(await server.objects()).some((each) => each.includes(name)),

@@ -8,6 +8,7 @@ import { dirname } from "node:path";
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { editCommand, shellEnv } from "../../docs/run.ts";
 import { codeBlocks, readSection, ROOT } from "../../docs/support.ts";
+import { paste as pasteSql } from "../postgres/paste.ts";
 import { sql } from "../postgres/support.ts";
 import { outcome } from "../postgres/tenants.ts";
 import { untilServed } from "../support/crd.ts";
@@ -118,9 +119,12 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
       const [check] = await blocksOf("import", CLOSE);
 
       const [prepare, create] = await blocksOf("import", "Import a database");
-      await psql((await paste(prepare!)).stderr);
+      await pasteSql(server, (await paste(prepare!)).stderr, { database: "legacy" });
       await succeeds(paste(create!));
-      assertEquals((await sql(server, list!)).map(({ rolname }) => rolname).sort(), ["app", "unrelated"]);
+      assertEquals((await pasteSql(server, list!)).map((row) => row.split("|")[0]).sort(), [
+        "app",
+        "unrelated",
+      ]);
       assertStringIncludes((await psql(close!)).stderr, "app");
       assertEquals([await logIn("app"), await logIn("unrelated")], ["ok", "ok"]);
       await fails(check!.replace("2m", "1s"));
@@ -132,7 +136,7 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
         (await psql(filledIn, server.urlOf({ user: "app", password: "old" }))).stderr,
         "ERROR",
       );
-      await psql(filledIn);
+      await pasteSql(server, filledIn, { database: "legacy" });
       await succeeds(paste(check!));
       const { username, password } = (await ns.secret("orders-connection"))!;
       assertEquals(

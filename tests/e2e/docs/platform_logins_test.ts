@@ -6,11 +6,11 @@ import { runDocument, shellEnv } from "../../docs/run.ts";
 import { codeBlocks, read } from "../../docs/support.ts";
 import { probe } from "../../support/operator_process.ts";
 import { CALL } from "../../support/provider_calls.ts";
+import { pasteAdvice } from "../postgres/paste.ts";
 import { newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "../postgres/support.ts";
 import { outcome } from "../postgres/tenants.ts";
 import { CLASSES, TestCluster } from "../providers/cluster.ts";
 import { findBinary } from "../support/kube.ts";
-import { fixIn } from "../support/managed.ts";
 import { freePorts, run, runOrThrow, startBackground, stopBackground } from "../support/process.ts";
 import { assertFired, forAnHour } from "../support/promtool.ts";
 import { inOrder } from "../support/steps.ts";
@@ -133,7 +133,7 @@ ${codeBlocks(guide).find(({ language }) => language === "ini")!.text}`,
       assertEquals((await condition("Ready")).status, "True");
       await assertAlerts("ExternalDatabaseConnectRoleRefused");
 
-      await sql(server, fixIn((await condition("Configured")).message).join("; "));
+      await pasteAdvice(server, (await condition("Configured")).message);
       await admits("backup", "live", "kept", "locked", "paused", "observed");
       await assertAlerts();
     },

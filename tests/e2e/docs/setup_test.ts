@@ -4,6 +4,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { checkOut, runDocument, shellEnv, startShell } from "../../docs/run.ts";
 import { codeBlocks, read, readSection } from "../../docs/support.ts";
+import { paste } from "../postgres/paste.ts";
 import { sql } from "../postgres/support.ts";
 import { untilServed } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
@@ -47,6 +48,8 @@ interface Subject {
    */
   readonly caFile?: string;
   admin(text: string, database?: string): Promise<unknown>;
+  /** Runs the SQL of a message or a guide. Default: `admin`. */
+  pasteSql?(text: string, database?: string): Promise<unknown>;
   query(uri: string, text: string): Promise<unknown>;
   /** Creates a database with the table `t`, for the login `NAME_owner` with the password `old`. */
   handmake(name: string): Promise<void>;
@@ -57,7 +60,7 @@ interface Subject {
 /** Follows both pages, on this machine for PostgreSQL and with Helm for MySQL. */
 async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject: Subject) {
   const step = inOrder(t);
-  const { engine, version, port, admin, query, handmake } = subject;
+  const { engine, version, port, admin, pasteSql = admin, query, handmake } = subject;
   const isPostgres = engine === "postgres";
   const kube = stack.use(await startKube());
   const ns = new Namespace(kube, "default");
@@ -79,7 +82,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
   /** Follows the import guide up to the SQL that its command prints. */
   async function prepareImport(name: string) {
     await run(`${adapt(blocks(IMPORT, "sh")[0]!).replaceAll("legacy", name).trim()} 2> import.sql`);
-    await admin(await Deno.readTextFile(`${directory}/import.sql`));
+    await pasteSql(await Deno.readTextFile(`${directory}/import.sql`));
   }
   const uriOf = async (name: string) => (await ns.secret(`${name}-connection`))!.uri!;
   const apply = (name: string, spec: object, namespace = ns) =>
@@ -98,7 +101,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
   async function complete(name: string) {
     if (isPostgres) {
       await ns.annotate(name, ANNOTATION.reconcile, crypto.randomUUID());
-      await admin(fixIn(await refusal(name, "ImportIncomplete")).join("; "), name);
+      await pasteSql(fixIn(await refusal(name, "ImportIncomplete")).join("; "), name);
     }
     await retry(name);
   }
@@ -146,7 +149,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     await prepareImport("legacy");
     await setClass({ allowed: { extensions: ["citext", "dblink", "pg_trgm"] } });
     await runDocument("docs/tasks/administrator/import.md", adapt(IMPORT), shell);
-    if (isPostgres) await admin(blocks(CLOSE, "sql")[1]!);
+    if (isPostgres) await pasteSql(blocks(CLOSE, "sql")[1]!);
     await runDocument("docs/tasks/administrator/import.md", CLOSE, shell);
     assertEquals((await ns.ready("legacy")).status!.observed!.sizeGb, 20);
     await query(await uriOf("legacy"), "INSERT INTO t VALUES (1)");
@@ -184,7 +187,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
       await run(/kubectl .*/.exec(messageOf(refused, "Synced"))![0]);
       // The MySQL operator's own grant covers the prefix db_.
       if (isPostgres || name === "app") {
-        await admin(fixIn(await refusal(name, "CreateFailed")).join("; "), providerId);
+        await pasteSql(fixIn(await refusal(name, "CreateFailed")).join("; "), providerId);
       }
       await retry(name);
       await query(await uriOf(name), "INSERT INTO t VALUES (1)");
@@ -249,7 +252,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
         await admin("CREATE EXTENSION citext; CREATE TABLE audit (id serial)", "shared");
         await grant(ns, "shared", "bossed");
         await apply("shared", { providerId: "shared", extensions: ["citext"] });
-        await admin(fixIn(await refusal("shared", "CreateFailed")).join("; "), "shared");
+        await pasteSql(fixIn(await refusal("shared", "CreateFailed")).join("; "), "shared");
         await retry("shared");
         assertEquals(await admin("SELECT 1 WHERE pg_has_role('edb_operator', 'admin', 'MEMBER')"), []);
         const events = await ns.events("shared", "Available");
@@ -271,7 +274,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
           await admin("SELECT FROM externaldatabase.records WHERE database = 'bossed'", "externaldatabase"),
           [],
         );
-        await admin(fix.join("; "), "bossed");
+        await pasteSql(fix.join("; "), "bossed");
         await retry("bossed");
         await query(await uriOf("bossed"), "CREATE TABLE t ()");
       },
@@ -286,7 +289,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
       const login =
         "SELECT rolcanlogin FROM pg_roles r JOIN pg_database ON datdba = r.oid WHERE datname = 'waits'";
       assertEquals(await admin(login), [{ rolcanlogin: false }]);
-      await admin(fix.join("; "), "waits");
+      await pasteSql(fix.join("; "), "waits");
       await ns.patch("quits", { spec: { extensions: ["citext"] } });
       for (const name of ["waits", "quits"]) await ns.ready(name);
       await query(await uriOf("waits"), "SELECT dblink_get_connections(), 'a'::citext");
@@ -355,6 +358,7 @@ Deno.test("an administrator sets up PostgreSQL with the operator on their machin
     version: "16",
     port: server.port,
     admin: (text, database) => sql(server, text, { database }),
+    pasteSql: (text, database) => paste(server, text, { database }),
     query: (uri, text) => runOrThrow("psql", ["-Xwc", text, uri]),
     async handmake(name) {
       await sql(

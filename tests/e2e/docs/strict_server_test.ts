@@ -10,6 +10,7 @@ import { checkOut, editCommand, shellEnv, startShell } from "../../docs/run.ts";
 import { blockWith, codeBlocks, readSection } from "../../docs/support.ts";
 import { backupsIn } from "../../support/points.ts";
 import { CALL } from "../../support/provider_calls.ts";
+import { paste } from "../postgres/paste.ts";
 import { providerOn, serveTls, sql } from "../postgres/support.ts";
 import { outcome } from "../postgres/tenants.ts";
 import { makeCertificates } from "../support/certificates.ts";
@@ -37,7 +38,7 @@ const [REJECT_QUERY, , FROM_16, BEFORE_16, RELOAD] = codeBlocks(await readSectio
   .map(({ text }) => text);
 
 async function rejectLine(server: PostgresServer): Promise<string> {
-  return (await sql<{ line: string }>(server, REJECT_QUERY!))[0]!.line;
+  return (await paste(server, REJECT_QUERY!))[0]!;
 }
 
 /** Replaces `pg_hba.conf` with a line for the test's own superuser, followed by the guide's lines. */
@@ -46,8 +47,8 @@ async function allowLogins(server: PostgresServer): Promise<void> {
   const lines = ["host all admin all scram-sha-256", await rejectLine(server), allow];
   await Deno.writeTextFile(`${server.dir}/data/pg_hba.conf`, lines.join("\n"));
   const [reload, listErrors] = RELOAD!.split("\n");
-  await sql(server, reload!);
-  assertEquals(await sql(server, listErrors!), []);
+  await paste(server, reload!);
+  assertEquals(await paste(server, listErrors!), []);
 }
 
 for (const major of [15, 18] as const) {

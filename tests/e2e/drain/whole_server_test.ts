@@ -4,12 +4,12 @@ import { delay } from "@std/async";
 import { codeBlocks, readSection } from "../../docs/support.ts";
 import { LONG } from "../../support/long.ts";
 import { startRig } from "../move/rig.ts";
+import { paste } from "../postgres/paste.ts";
 import { sql } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
 import { isReady, Namespace } from "../support/namespace.ts";
 import { conditionOf } from "../support/operator.ts";
 import type { PostgresServer } from "../support/postgres.ts";
-import { runOrThrow } from "../support/process.ts";
 import { type Handmade, makeLayouts, OLD_PASSWORD } from "./layouts.ts";
 
 const GUIDE = await readSection("docs/tasks/administrator/import.md", "Import a whole server");
@@ -127,7 +127,7 @@ for (const major of LONG ? [15, 18] as const : [15] as const) {
     assertEquals(refused.code, 1);
     for (const script of refused.stdout.split(/^(?=-- Run this on)/m).slice(1)) {
       const server = [from, to].find(({ port }) => script.split("\n")[0]!.includes(`:${port}`))!;
-      await runOrThrow("psql", ["-Xv", "ON_ERROR_STOP=1", server.url], { stdin: script });
+      await paste(server, script);
     }
     // A database is down while it moves.
     const tryWriting = (app: Handmade) => useSecret(app).then(() => Promise.allSettled([apps.write(app)]));

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { RECORDS, STORE } from "../../../src/providers/postgres/statements.ts";
 import { LONG } from "../../support/long.ts";
 import { leftBehindIn } from "../../support/points.ts";
+import { paste } from "../postgres/paste.ts";
 import { leftovers, OPERATOR, sql } from "../postgres/support.ts";
 import { hold, outcome, PASSWORD } from "../postgres/tenants.ts";
 import { succeeds } from "../support/helm.ts";
@@ -71,7 +72,7 @@ Deno.test("an imported database", async (t) => {
       const { code, stdout } = await rig.shell(drain);
       const scripts = stdout.split(/^(?=-- Run this on )/m).slice(1);
       assertEquals([code, scripts.length], [1, 2], stdout);
-      for (const script of scripts) await sql(script.includes(`${address},`) ? from : to, script);
+      for (const script of scripts) await paste(script.includes(`${address},`) ? from : to, script);
       assertEquals(await writer.isOpen(), false);
       for (const login of [as("shop", "shop"), as("web", "wiki"), as("migrator", "wiki")]) {
         await assertRejects(() => sql(from, WRITE, login));
@@ -140,7 +141,7 @@ Deno.test("an imported database", async (t) => {
         return statement !== "";
       });
       await assertRejects(() => sql(to, statement));
-      await sql(from, statement);
+      await paste(from, statement);
       await until("its login is purged", async () => !(await leftovers(from)).includes(login));
       await wiki.assertOn(to);
     },
@@ -153,7 +154,7 @@ Deno.test("an imported database", async (t) => {
     shop.acknowledged.splice(0, Infinity, ...rows.map(({ id }) => id as number));
     await rig.configure(undefined, { adoption });
     for (const _ of ["the old database", "its owner role"]) {
-      await sql(from, advisedSql(await shop.failedMove(MOVE)));
+      await paste(from, advisedSql(await shop.failedMove(MOVE)));
     }
     await shop.move(MOVE, from);
   });

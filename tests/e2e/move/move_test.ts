@@ -2,6 +2,7 @@
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { processes } from "../../support/jobs.ts";
+import { paste } from "../postgres/paste.ts";
 import { leftovers, sql } from "../postgres/support.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
 import { classManifest, request, until } from "../support/namespace.ts";
@@ -43,7 +44,7 @@ const REFUSALS: Record<string, (rig: Rig) => Promise<void>> = {
       await app.admin(revoke.replace("OWNER", username!));
     }
     const { ended } = await openSession(app);
-    await app.admin(advisedSql(await app.failedMove()));
+    await app.follow(await app.failedMove());
     await ended;
     const guest = { ...await app.secret(), username: "guest", password: "own" };
     await app.admin(`ALTER ROLE ${username} SET log_statement = 'ddl'`);
@@ -65,9 +66,9 @@ const REFUSALS: Record<string, (rig: Rig) => Promise<void>> = {
     const message = await app.failedMove();
     const events = await app.ns.events("db", "MoveRefused");
     assertEquals(events.filter((event) => event.message.includes("REVOKE")), []);
-    await sql(rig.from, advisedSql(message));
+    await paste(rig.from, advisedSql(message));
     await app.move();
-    await sql(rig.to, undoingSql(message, "new"));
+    await paste(rig.to, undoingSql(message, "new"));
     const inserts = ["a", "b", "c"].map((table) => `INSERT INTO ${table} DEFAULT VALUES`).join("; ");
     for (const username of roles) await app.query(inserts, { ...web, username, port: `${rig.to.port}` });
     await assertRejects(() => app.query(inserts, web));
@@ -159,7 +160,7 @@ Deno.test("the old database reopens", async (t) => {
   }
   await step("a superuser's session stays", async () => {
     let ended: Promise<unknown> | undefined;
-    await app.admin(advisedSql(await app.failedMove(MOVE, async () => ({ ended } = await openSession(app)))));
+    await app.follow(await app.failedMove(MOVE, async () => ({ ended } = await openSession(app))));
     await ended;
   });
   await step("the operator is killed, and its local Job with it", async () => {

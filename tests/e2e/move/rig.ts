@@ -4,6 +4,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import { shellEnv } from "../../docs/run.ts";
 import { startOperator } from "../../support/operator_process.ts";
+import { paste } from "../postgres/paste.ts";
 import { leftovers, newServer, OPERATOR, sql, withStore } from "../postgres/support.ts";
 import { borrowKube } from "../support/borrowed_kube.ts";
 import { applyAll, type Manifest, succeeds } from "../support/helm.ts";
@@ -125,6 +126,11 @@ export class App {
   /** Runs SQL as the superuser, in this database on the old server. */
   async admin(text: string) {
     return await sql(this.rig.from, text, { database: (await this.secret()).database });
+  }
+
+  /** Pastes the SQL of a refusal in the database on the old server. */
+  async follow(message: string): Promise<void> {
+    await paste(this.rig.from, advisedSql(message), { database: (await this.secret()).database });
   }
 
   async write(secret?: Secret): Promise<void> {

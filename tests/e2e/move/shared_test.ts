@@ -7,7 +7,7 @@ import { leftovers, sql, STORE } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
 import { until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
-import { advisedSql, App, MOVE, type Rig, startRig } from "./rig.ts";
+import { App, MOVE, type Rig, startRig } from "./rig.ts";
 
 /** Creates a login, and returns its session, which acts as the database's owner. */
 async function connectAsOwner(app: App, user: string) {
@@ -83,7 +83,7 @@ const STORIES: Record<string, (rig: Rig) => Promise<void>> = {
     const app = await App.create(rig);
     await using session = await connectAsOwner(app, "advised");
     await app.query(`GRANT CONNECT ON DATABASE ${(await app.secret()).database} TO advised`);
-    await app.admin(advisedSql(await app.failedMove()));
+    await app.follow(await app.failedMove());
     await app.move();
     await assertRejects(session.write);
   },
@@ -91,7 +91,7 @@ const STORIES: Record<string, (rig: Rig) => Promise<void>> = {
     const app = await App.create(rig);
     await using session = await connectAsOwner(app, "revoked");
     await app.admin(`REVOKE ${(await app.secret()).username} FROM revoked`);
-    await app.admin(advisedSql(await app.failedMove()));
+    await app.follow(await app.failedMove());
     await app.move();
     await assertRejects(session.write);
   },
@@ -105,7 +105,7 @@ const STORIES: Record<string, (rig: Rig) => Promise<void>> = {
   async "a database does not move while its server counts no writes"(rig) {
     const app = await App.create(rig);
     await app.admin(`ALTER DATABASE ${(await app.secret()).database} SET track_counts = off`);
-    await app.admin(advisedSql(await app.failedMove()));
+    await app.follow(await app.failedMove());
     await app.move();
   },
   async "a spec that the provider does not support ends the move"(rig) {

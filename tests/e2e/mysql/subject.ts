@@ -1,6 +1,7 @@
 /** Runs the contract of the SQL providers on MySQL and MariaDB. */
 import { mutexName } from "../../../src/providers/mysql/record.ts";
 import type { Subject } from "../../contract/provider/sql/subject.ts";
+import { fixIn } from "../support/managed.ts";
 import type { Engine } from "../support/mysql.ts";
 import { fixture, MUTATES, objectsOn, providerOn, REFUSED } from "./support.ts";
 
@@ -19,6 +20,7 @@ export async function subjectOn(engine: Engine): Promise<Subject> {
     proxy,
     mutates: MUTATES,
     // The session leaves the database, because it can outlast the call and would then block a purge.
+    follow: (message) => server.sql(fixIn(message).join("; ")),
     admin: (text, database) =>
       server.sql(database === undefined ? text : `USE ${database}; ${text}; USE mysql`),
     holdsMutex: async (name) =>

@@ -1,10 +1,11 @@
 /** Tests locking, undeleting and purging a database, with hostile tenants and careless administrators. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { Database, Login } from "../../../src/providers/provider.ts";
+import { blockWith } from "../../docs/support.ts";
 import { ALTERNATE, READER, usernameIn } from "../../support/logins.ts";
 import { assertRejected, CALL, classOf, failure, retryUntil, waitFor } from "../../support/provider_calls.ts";
-import { fixIn } from "../support/managed.ts";
+import { fixIn, REPAIRS } from "../support/managed.ts";
 import { setupSql } from "../support/mysql.ts";
 import { assertRefused } from "../support/refusals.ts";
 import { afterEachStatement } from "./faults.ts";
@@ -281,15 +282,19 @@ onEachEngine("with the optional grants, a purge waits for write grants on the da
   const database = await f.create({ databaseName: "db_shop" });
   await f.server.sql("CREATE TABLE db_shop.t (n INT)");
   await lock(f, database);
+  const refusal = async () => (await failure(purge(f, database))).message;
+  await f.server.sql("GRANT ALL ON db_shop.* TO app");
+  await f.server.sql(fixIn(await refusal()).join("; "));
   for (
-    const grant of [
-      "ALL ON db_shop.* TO app",
-      "UPDATE (n) ON db_shop.t TO app",
-      "DELETE ON db_shop.t TO apps",
-    ]
+    const [privilege, object, reporting] of [
+      ["UPDATE (n)", "db_shop.t", "app"],
+      ["DELETE", "db_shop.t", "apps"],
+      ["INSERT", "`db_sh%`.*", "app"],
+    ] as const
   ) {
-    await f.server.sql(`GRANT ${grant}`);
-    await f.server.sql(fixIn((await failure(purge(f, database))).message).join("; "));
+    await f.server.sql(`GRANT ${privilege} ON ${object} TO ${reporting}`);
+    assertNotMatch(await refusal(), /REVOKE/);
+    await f.server.sql((await blockWith(REPAIRS, "REVOKE ALL", { reporting })).replace(/`.*`/, object));
   }
   await purge(f, database);
 });

@@ -4,6 +4,7 @@ import { assert, assertEquals, assertObjectMatch, assertStringIncludes } from "@
 import { postgresImportSql } from "../../../src/plugin/admin/import_sql.ts";
 import { identifier } from "../../../src/providers/postgres/statements.ts";
 import { shellEnv } from "../../docs/run.ts";
+import { paste } from "../postgres/paste.ts";
 import { newServer, OPERATOR, serveTls, sql } from "../postgres/support.ts";
 import { CLASSES, SECRETS, TestCluster } from "../providers/cluster.ts";
 import { makeCertificates } from "../support/certificates.ts";
@@ -168,11 +169,11 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
     await refused("import production legacy", "Flux");
     assert(!JSON.stringify(await cluster.request("GET", CLASSES)).includes("legacy"));
   });
-  await step("the SQL of an import quotes any name", async () => {
+  await step("the SQL of an import quotes any name, and uses no object of a tenant", async () => {
     const name = `a'"\\$$;b`;
     await sql(first, "CREATE ROLE legacy");
     await sql(first, `CREATE DATABASE ${identifier(name)} OWNER legacy`);
-    await sql(first, postgresImportSql(name, OPERATOR.user).join("\n"));
+    await paste(first, postgresImportSql(name, OPERATOR.user).join("\n"));
     await sql(first, "SET ROLE legacy", OPERATOR);
   });
 });

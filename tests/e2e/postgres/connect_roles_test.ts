@@ -3,7 +3,8 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { Database } from "../../../src/providers/provider.ts";
 import { CALL, classOf, failure } from "../../support/provider_calls.ts";
-import { findings, fixIn } from "../support/managed.ts";
+import { findings } from "../support/managed.ts";
+import { pasteAdvice } from "./paste.ts";
 import { OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
 
@@ -42,7 +43,8 @@ onSharedServer(
       await sql(server, change);
       const { closed, warnings } = await findings(provider);
       assertEquals([await calls(), closed], ["42501", undefined], change);
-      await sql(server, fixIn(warnings![0]).join("; "));
+      assertStringIncludes(warnings![0]!, "members in every database");
+      await pasteAdvice(server, warnings![0]);
       assertEquals(await calls(), "ok", change);
     }
     await provider.delete(id, CALL);

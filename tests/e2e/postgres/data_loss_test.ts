@@ -3,6 +3,7 @@ import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { TestCluster } from "../providers/cluster.ts";
 import { runOrThrow } from "../support/process.ts";
 import { concurrently } from "../support/steps.ts";
+import { pasteCure } from "./paste.ts";
 import { leftovers, newServer, OPERATOR, sql, STORE } from "./support.ts";
 import { outcome } from "./tenants.ts";
 
@@ -63,7 +64,9 @@ Deno.test("the operator on PostgreSQL neither loses data nor replaces it with an
         "To remove the resource",
       );
       assertEquals(await sql(server, "TABLE t", { database: "taken" }), [{ n: 1 }]);
-      await sql(server, /run: (.*;)/.exec(conditions.map(({ message }) => message).join("\n"))![1]!);
+      await pasteCure(server, conditions.map(({ message }) => message).join("\n"), login, "DO $$", {
+        postgres: "dba",
+      });
       await cluster.gone("taken");
       assert(!await remains(login.user));
     },

@@ -1,7 +1,7 @@
 /** Tests of `spec.extensions` and of the class parameters `template` and `connectionLimit`. */
 // @ts-types="@types/pg"
 import pg from "pg";
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import type { Database } from "../../../src/providers/provider.ts";
 import { enable, READER } from "../../support/logins.ts";
 import { CALL, failure, listAll } from "../../support/provider_calls.ts";
@@ -50,9 +50,10 @@ Deno.test("hostile and untrusted extensions change nothing, even if the operator
   for (const name of [...HOSTILE, "file_fdw", "dblink"]) {
     const extensions = ["citext", name];
     const { code, message } = await failure(provider.update(made.id, { extensions }, CALL));
-    assertEquals([code, message.includes("trust the tenant")], ["InvalidParameter", true]);
+    assertEquals([code, message.includes("must trust")], ["InvalidParameter", true]);
     const waiting = await provider.create(requestFor(server, { extensions }), CALL);
     assertEquals([waiting.problem?.kind, waiting.configuration?.extensions], ["Blocked", []]);
+    assertStringIncludes(JSON.stringify(waiting.problem), "must trust");
     await provider.delete(waiting.id, CALL);
   }
   const { message } = await failure(provider.update(made.id, { extensions: ["dblink"] }, CALL));

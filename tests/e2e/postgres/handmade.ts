@@ -3,9 +3,8 @@ import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { CALL } from "../../support/provider_calls.ts";
-import { fixIn } from "../support/managed.ts";
 import type { PostgresServer } from "../support/postgres.ts";
-import { runOrThrow } from "../support/process.ts";
+import { pasteAdvice } from "./paste.ts";
 import { type providerOn, sql } from "./support.ts";
 import { PASSWORD } from "./tenants.ts";
 
@@ -42,11 +41,11 @@ export async function handmake(
   }
   /** Runs the SQL as a terminal does, which goes on after an error. */
   const paste = (message: string | undefined, database = name) =>
-    runOrThrow("psql", ["-X", server.urlOf({ database })], { stdin: `${fixIn(message).join("; ")};` });
+    pasteAdvice(server, message, { database, ignoresErrors: true });
   /** Runs one round of advice, which must be the last, and returns its message. */
   async function complete(): Promise<string> {
     const message = await advice();
-    await admin(fixIn(message).join("; "));
+    await pasteAdvice(server, message, { database: name });
     assertEquals(await advice(), undefined);
     return message!;
   }

@@ -1,9 +1,18 @@
 /** The advice for an import never leads to an administrator's rights, and the guide's cures complete the import. @module */
-import { assert, assertEquals, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertNotMatch,
+  assertRejects,
+  assertStringIncludes,
+} from "@std/assert";
 import { blockWith } from "../../docs/support.ts";
+import { eventually } from "../../support/eventually.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import { backingUp } from "../backups/provider_rig.ts";
 import { handmake } from "./handmade.ts";
+import { paste } from "./paste.ts";
 import { newServer, OPERATOR, providerOn, sql, TRANSFER_MAJORS } from "./support.ts";
 import { hold, outcome, PASSWORD } from "./tenants.ts";
 
@@ -21,12 +30,16 @@ const COUNT = "CREATE FUNCTION total() RETURNS bigint SECURITY DEFINER RETURN (S
 const lookup = (path: string) =>
   `CREATE SCHEMA pooler; CREATE FUNCTION pooler.lookup(text) RETURNS text SECURITY DEFINER ${path}
     LANGUAGE sql AS 'SELECT passwd FROM pg_shadow WHERE usename = $1'`;
+const SAFE_LOOKUP = lookup("SET search_path = pg_catalog, pg_temp");
 
 /** What a superuser adds to the database of the login APP, the obstacles, and words from the guide's block that cures them. */
 const LAYOUTS: Record<string, readonly [setUp: string, obstacles: string[], cure?: string]> = {
   "a password lookup": [lookup(""), ["pooler.lookup"], "pooler.lookup"],
   "a lookup that a temporary view can mislead": [lookup("SET search_path = pg_catalog"), ["pooler.lookup"]],
   "a lookup beside the superuser's tables": [`${lookup("")}; CREATE TABLE pooler.t ()`, ["pooler.lookup"]],
+  "a lookup with a safe path, whose schema has a table": [`${SAFE_LOOKUP}; CREATE TABLE pooler.t ()`, [
+    "pooler.lookup",
+  ]],
   "a monitoring routine": [`${EXPLAIN}; CREATE TABLE hotfix ()`, ["monitor.explain"], "monitor.explain"],
   "an audit log": [
     `${AUDIT}; CREATE TABLE hotfix ()`,
@@ -46,7 +59,7 @@ const LAYOUTS: Record<string, readonly [setUp: string, obstacles: string[], cure
   ]],
   "a table whose policy limits everyone": [NOTES.replace("APP", "PUBLIC"), ["notes"]],
   "a lookup that also reads the application's table": [
-    lookup("SET search_path = pg_catalog, pg_temp").replace("pg_shadow", "pg_shadow, public.orders"),
+    SAFE_LOOKUP.replace("pg_shadow", "pg_shadow, public.orders"),
     ["pooler.lookup"],
   ],
   "a read-only table": ["CREATE TABLE rates (); GRANT SELECT ON rates TO APP", ["public.rates"]],
@@ -86,7 +99,7 @@ for (const major of TRANSFER_MAJORS) {
       await db.admin(setUp.replaceAll("APP", name));
       return {
         ...db,
-        follow: async (words: string) => db.admin(await guideFor(name, words)),
+        follow: async (words: string) => paste(server, await guideFor(name, words), { database: name }),
         warning: async () => (await provider.logins.inspectImport(db.id, db.secret, CALL)).warning,
         backUp: () => backingUp(server, provider, { id: db.id, owner: name, login: db.secret }).backUp(),
       };
@@ -159,6 +172,151 @@ for (const major of TRANSFER_MAJORS) {
       },
     );
 
+    for (
+      const [name, attributes, setUp] of [
+        ["plain", "", ""],
+        ["creating", "CREATEDB", ""],
+        ["columns", "", "REVOKE ALL ON notes FROM APP; GRANT SELECT (n) ON notes TO PUBLIC"],
+        ["reading", "", "REVOKE ALL ON notes FROM APP; GRANT pg_read_all_data TO APP"],
+        ["joined", "", "GRANT APP TO APP_migrator"],
+        ["open", "", "GRANT APP TO APP_migrator; REVOKE ALL ON notes FROM APP; GRANT ALL ON notes TO PUBLIC"],
+      ] as const
+    ) {
+      await t.step(`repeated advice keeps the policies of a role for migrations (${name})`, async () => {
+        const db = await make(
+          name,
+          `CREATE ROLE APP_migrator LOGIN PASSWORD '${PASSWORD}'; GRANT ALL ON SCHEMA public TO APP_migrator;
+          SET ROLE APP_migrator; ${NOTES}; CREATE TABLE tags (); GRANT ALL ON tags TO APP; RESET ROLE; ${setUp}`,
+          attributes,
+        );
+        for (let round = 0; round < 3; round++) {
+          const message = await db.advice();
+          if (message?.includes("to run")) await db.paste(message);
+          assertEquals(await sql(server, "TABLE notes", db.app), [{ n: 1 }]);
+        }
+        assertMatch((await db.advice())!, /Row-level security.*public\.notes.*#remove-the-obstacles/);
+
+        for (const words of ["legacy_web", "notes OWNER TO", "legacy_migrator"]) await db.follow(words);
+        await db.complete();
+        assertEquals(await sql(server, "TABLE notes", db.as(`${name}_web`)), [{ n: 1 }]);
+        await sql(server, "ALTER TABLE notes ADD body text", db.as(`${name}_migrator`));
+        await db.backUp();
+      });
+    }
+
+    await t.step(
+      "a policy that limits a second login is no obstacle if one role owns everything",
+      async () => {
+        const db = await make(
+          "single",
+          `CREATE ROLE APP_web LOGIN PASSWORD '${PASSWORD}'; SET ROLE APP; ${
+            NOTES.replace("APP", "APP_web")
+          }`,
+        );
+        await db.complete();
+        assertEquals([await db.warning(), await sql(server, "TABLE notes", db.as("single_web"))], [
+          undefined,
+          [{ n: 1 }],
+        ]);
+        await db.backUp();
+      },
+    );
+
+    await t.step("backups resume when the advice has handed over an old login's new table", async () => {
+      const db = await make("patched", "SELECT");
+      await db.complete();
+      await db.admin("CREATE TABLE hotfix ()");
+      await assertRejects(db.backUp, Error, "#the-owner-cannot-read-everything");
+      await db.complete();
+      await db.backUp();
+    });
+
+    await t.step("the advice works whichever encoding and quoting the tenant sets", async () => {
+      const db = await make(
+        "encoded",
+        `CREATE ROLE "中""\\'" IN ROLE APP; ALTER TABLE orders OWNER TO "中""\\'";
+        ALTER DATABASE APP SET client_encoding = GBK; ALTER DATABASE APP SET quote_all_identifiers = on`,
+      );
+      await db.complete();
+      await sql(server, "ALTER TABLE orders ADD note text", db.secret);
+    });
+
+    for (
+      const [name, options, columns] of [["noinherit", "NOINHERIT IN ROLE APP", ""], [
+        "narrow",
+        "",
+        "(n)",
+      ]] as const
+    ) {
+      await t.step(`a limited login with a table of its own stays limited (${name})`, async () => {
+        const db = await make(
+          name,
+          `CREATE ROLE APP_web LOGIN PASSWORD '${PASSWORD}' ${options}; GRANT CREATE ON SCHEMA public TO APP_web;
+          SET ROLE APP; ${NOTES}; GRANT SELECT ${columns} ON notes TO APP_web; SET ROLE APP_web; CREATE TABLE cache ()`,
+          "",
+        );
+        await db.complete();
+        assertEquals(await sql(server, "TABLE notes", db.as(`${name}_web`)), [{ n: 1 }]);
+      });
+    }
+
+    await t.step("late advice hands over no table that has since got policies", async () => {
+      const db = await make("late", "CREATE TABLE hotfix ()", "");
+      const message = await db.advice();
+      await db.admin(NOTES.replace("APP", "late"));
+      await db.paste(message);
+      assertEquals(await sql(server, "TABLE notes", db.app), [{ n: 1 }]);
+    });
+
+    await t.step(
+      "sharing the guests' tables opens neither a lookup nor an administrator's table",
+      async () => {
+        const db = await make(
+          "guests",
+          `${SAFE_LOOKUP}; CREATE ROLE analyst; CREATE TABLE pooler.t (); ALTER TABLE pooler.t OWNER TO analyst;
+        CREATE ROLE ops CREATEROLE; CREATE TABLE log (); ALTER TABLE log OWNER TO ops`,
+          "",
+        );
+        await db.complete();
+        for (const text of ["SELECT pooler.lookup('admin')", "TABLE log"]) {
+          assertEquals(await outcome(server, db.secret, text), "42501");
+        }
+      },
+    );
+
+    await t.step("a schema that is renamed during the handover gives away no other object", async () => {
+      const db = await make(
+        "renamed",
+        `CREATE FUNCTION f() RETURNS boolean LANGUAGE internal AS 'pg_reload_conf'; CREATE ROLE APP_old IN ROLE APP;
+        SET ROLE APP; CREATE SCHEMA decoy; SET ROLE APP_old; CREATE SCHEMA first; CREATE FUNCTION decoy.f() RETURNS int RETURN 1`,
+        "",
+      );
+      const message = await db.advice();
+      // The handover starts with the schemas, and so waits for this transaction after it has selected its statements.
+      await using tenant = await hold(
+        server,
+        { database: "renamed" },
+        "BEGIN; ALTER SCHEMA public RENAME TO x; ALTER SCHEMA decoy RENAME TO public; ALTER SCHEMA x RENAME TO decoy",
+      );
+      await using blocker = await hold(
+        server,
+        { database: "renamed" },
+        "BEGIN; GRANT USAGE ON SCHEMA first TO PUBLIC",
+      );
+      const pasted = db.paste(message!.replace("lock_timeout = 100", "lock_timeout = 0"));
+      await eventually(
+        "the handover waits",
+        async () => (await db.admin("SELECT FROM pg_locks WHERE NOT granted")).length > 0,
+      );
+      await tenant.sql("COMMIT");
+      await blocker.sql("ROLLBACK");
+      await pasted;
+      const owners = await db.admin(
+        "SELECT proowner::regrole AS name FROM pg_proc WHERE proname = 'f' ORDER BY oid",
+      );
+      assertEquals(owners, [{ name: "admin" }, { name: "renamed" }]);
+    });
+
     await t.step("such a table stays hidden, and without backups, under a new role", async () => {
       const db = await make("hidden", `${NOTES}; CREATE ROLE keeper; ALTER TABLE notes OWNER TO keeper`);
       await db.complete();
@@ -173,7 +331,7 @@ for (const major of TRANSFER_MAJORS) {
         "rooted",
         `DROP OWNED BY APP; CREATE TYPE mood AS ENUM (); CREATE TABLE users (id serial); CREATE SCHEMA auth;
         CREATE FUNCTION auth.login() RETURNS name SECURITY DEFINER RETURN current_user;
-        ${lookup("SET search_path = pg_catalog, pg_temp")}; ALTER FUNCTION pooler.lookup SET SCHEMA public`,
+        ${SAFE_LOOKUP}; ALTER FUNCTION pooler.lookup SET SCHEMA public`,
         "",
         "admin",
       );
@@ -188,8 +346,7 @@ for (const major of TRANSFER_MAJORS) {
     await t.step("advice from outside leads to the guide's list of obstacles", async () => {
       const db = await make("unseen", `${COUNT}; REVOKE ALL ON DATABASE APP FROM PUBLIC`);
       assertStringIncludes((await db.advice())!, "#remove-the-obstacles");
-      const [, query] = (await guideFor("unseen", "pg_describe_object")).split(";");
-      assertEquals(await db.admin(query!), [{ object: "function total()", owner: "admin" }]);
+      assertEquals(await db.follow("pg_describe_object"), ["function public.total()|admin"]);
     });
 
     await t.step("the guide gives the Secret's login the old login's settings", async () => {

@@ -25,6 +25,7 @@ import { dropImport } from "../support/imports.ts";
 import { fixIn } from "../support/managed.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { assertRefused } from "../support/refusals.ts";
+import { paste, pasteAdvice, pasteCure } from "./paste.ts";
 import {
   leftovers,
   MAJORS,
@@ -245,20 +246,26 @@ test("the REVOKE for an excess grant takes nothing from the main user", async (f
   using main = await logIn(f, database, MAIN);
   const admin = (text: string) => sql(server, text, { database: main.database });
   for (
-    const [run, grant] of [
+    const [run, grant, cure] of [
       [main.sql, "GRANT ALL ON SCHEMA public TO PUBLIC"],
       [main.sql, `GRANT CREATE ON DATABASE ${main.database} TO PUBLIC`],
       [main.sql, `CREATE TABLE "a'b" (n int); GRANT TRUNCATE, UPDATE (n) ON "a'b" TO PUBLIC`],
       [main.sql, "ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO PUBLIC"],
       [admin, "DROP SCHEMA public CASCADE; CREATE SCHEMA public; GRANT ALL ON SCHEMA public TO PUBLIC"],
-      [admin, "CREATE TABLE t (n int); GRANT ALL ON t TO PUBLIC"],
-      [admin, "ALTER DEFAULT PRIVILEGES GRANT ALL ON SEQUENCES TO PUBLIC"],
+      [admin, "CREATE TABLE t (n int); GRANT INSERT ON t TO PUBLIC", "public.events"],
+      [admin, "ALTER DEFAULT PRIVILEGES GRANT ALL ON SEQUENCES TO PUBLIC", "DEFAULT"],
     ] as const
   ) {
     await run(grant);
     const { message } = await failure(logIn(f, database, READER));
     assertEquals(message.includes("administrator"), run === admin, message);
-    await run(fixIn(message).join("; "));
+    const owner = { database: main.database, user: database.access!.username };
+    const names = cure === "DEFAULT"
+      ? { uploader: "admin", INSERT: "UPDATE", TABLES: "SEQUENCES" }
+      : { events: "t" };
+    if (cure !== undefined) await pasteCure(server, message, owner, cure, names);
+    else if (run === admin) await pasteAdvice(server, message, { database: main.database });
+    else await run(fixIn(message).join("; "));
     using _reader = await logIn(f, database, READER);
     await main.sql("CREATE TABLE proof (); DROP TABLE proof");
   }
@@ -305,7 +312,7 @@ test(
     assert(await works(f, app));
     await sql(server, REVOKE_MEMBERSHIPS);
     await cluster.edit("orders", { users: [], recoveryWindow: "0s" });
-    await follow("GRANT", (text) => sql(server, text));
+    await follow("GRANT", (text) => paste(server, text));
     assertEquals(await works(f, app), false);
     await cluster.delete("orders");
     assertEquals(await f.leftovers(), []);

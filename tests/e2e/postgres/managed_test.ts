@@ -6,8 +6,9 @@ import { providerContract } from "../../contract/provider/suite.ts";
 import { LONG } from "../../support/long.ts";
 import { assertRejected, CALL, failure, listAll, waitFor } from "../../support/provider_calls.ts";
 import { CLASSES, TestCluster } from "../providers/cluster.ts";
-import { findings, fixIn } from "../support/managed.ts";
+import { findings } from "../support/managed.ts";
 import { olderBuild, type PostgresServer } from "../support/postgres.ts";
+import { pasteAdvice } from "./paste.ts";
 import { inTemplate0, PROFILES, startProfile } from "./profiles.ts";
 import { settingExamples } from "./setting_examples.ts";
 import {
@@ -53,7 +54,7 @@ for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined
 }
 
 async function runFix(server: PostgresServer, message: string | undefined, database?: string) {
-  for (const statement of fixIn(message)) await sql(server, statement, { database });
+  await pasteAdvice(server, message, { database });
 }
 
 Deno.test("a server that cannot host databases is closed until an administrator runs the fix", async (t) => {
@@ -269,7 +270,7 @@ Deno.test("the statements that close a template keep the backup role's access", 
   await sql(server, "CREATE ROLE backup LOGIN IN ROLE pg_read_all_data PASSWORD 'backup'");
   for (const template of ["template1", "missing"]) {
     await using provider = providerOn(server.urlOf(OPERATOR), { template });
-    for (const statement of fixIn((await findings(provider)).closed)) await sql(server, statement);
+    await runFix(server, (await findings(provider)).closed);
     assertEquals((await findings(provider)).closed, undefined);
     await sql(server, "SELECT", { user: "backup", password: "backup", database: template });
   }

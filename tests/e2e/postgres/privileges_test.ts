@@ -7,6 +7,7 @@ import { codeBlocks, read, readSection } from "../../docs/support.ts";
 import { assertRejected, CALL, failure, listAll } from "../../support/provider_calls.ts";
 import { dropImport } from "../support/imports.ts";
 import { startPostgres } from "../support/postgres.ts";
+import { paste } from "./paste.ts";
 import {
   leftovers,
   MAJORS,
@@ -151,7 +152,7 @@ for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
     await using server = await startPostgres(major);
     const operator = { user: "edb_operator", password: PASSWORD };
     await using provider = providerOn(server.urlOf(operator));
-    for (const block of blocks) await sql(server, block.replaceAll("'…'", `'${PASSWORD}'`));
+    for (const block of blocks) await paste(server, block.replaceAll("'…'", `'${PASSWORD}'`));
     const made = await provider.create(requestFor(server, { password: "tenant-0123456789" }), CALL);
     const tenant = { user: made.access!.username, password: "tenant-0123456789" };
     const within = { ...tenant, database: made.access!.database };

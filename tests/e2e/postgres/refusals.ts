@@ -82,7 +82,7 @@ function writers(rows: Record<string, Given>): Tests {
       const database = await given(f);
       const { code, message } = await failure(purge(f, database));
       assertEquals(code, "Writable");
-      await f.admin(/to run: (.*);/.exec(message)![1]!);
+      await f.follow(message);
       await purge(f, database);
     }]),
   );

@@ -4,8 +4,9 @@ import { TAG } from "../../../src/api/constants.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { READER } from "../../support/logins.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
+import { pasteAdvice } from "./paste.ts";
 import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
-import { findings, fixIn } from "../support/managed.ts";
+import { findings } from "../support/managed.ts";
 import { newTenant, outcome, PASSWORD } from "./tenants.ts";
 
 const idsOf = async (provider: PostgresProvider) => (await listAll(provider)).items.map(({ id }) => id);
@@ -64,7 +65,7 @@ for (const major of [14, 18] as const) {
       const before = await leftovers(server);
       assertEquals(await classOf(successor.create(requestFor(server), CALL)), "retryable");
       assertEquals(await leftovers(server), before);
-      await sql(server, fixIn((await findings(successor)).closed)[0]!);
+      await pasteAdvice(server, (await findings(successor)).closed);
       const { id, owner, login } = third;
       assertEquals(await idsOf(successor), [id]);
       const { lock } = await successor.undelete.lock(id, { owner, windowSeconds: 60 }, CALL);
@@ -81,7 +82,7 @@ for (const major of [14, 18] as const) {
       await sql(server, `ALTER DATABASE ${STORE.database} OWNER TO admin`);
       await using restarted = providerOn(server.urlOf(OPERATOR));
       assertStringIncludes((await failure(listAll(restarted))).message, '"admin"');
-      await sql(server, fixIn((await findings(restarted)).closed)[0]!);
+      await pasteAdvice(server, (await findings(restarted)).closed);
       assertEquals((await retryUntil(() => restarted.get(second.id, CALL), () => true))?.problem, undefined);
     });
   });

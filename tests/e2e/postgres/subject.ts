@@ -2,6 +2,7 @@
 import type { Subject } from "../../contract/provider/sql/subject.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import type { PostgresMajor } from "../support/postgres.ts";
+import { pasteAdvice } from "./paste.ts";
 import { leftovers, OPERATOR, providerOn, sharedServer, sql, STORE } from "./support.ts";
 import { hold } from "./tenants.ts";
 
@@ -27,6 +28,7 @@ export async function subjectOn(major: PostgresMajor): Promise<Subject> {
     proxy,
     mutates: /^(CREATE|ALTER|SET LOCAL|DROP|DELETE|DO|GRANT|REVOKE|REASSIGN)/,
     admin: (text, database) => database === undefined ? store.sql(text) : sql(server, text, { database }),
+    follow: (message) => pasteAdvice(server, message),
     holdsMutex: async () => (await store.sql("SELECT FROM pg_locks WHERE locktype = 'advisory'")).length > 0,
     users: async () =>
       (await store.sql("SELECT rolname FROM pg_roles WHERE rolcanlogin AND rolname ~ '^db_' ORDER BY 1"))

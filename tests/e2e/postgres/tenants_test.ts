@@ -1,5 +1,5 @@
 /** Tests that a tenant gains nothing from what it can write or hold on the server. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { parseServers, POSTGRES_URL } from "../../../src/api/server_list.ts";
 import { Server } from "../../../src/providers/postgres/server/server.ts";
@@ -10,8 +10,9 @@ import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { enable, READER } from "../../support/logins.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
 import { dropImport } from "../support/imports.ts";
-import { fixIn } from "../support/managed.ts";
+import { cureFor } from "../support/managed.ts";
 import type { PostgresServer } from "../support/postgres.ts";
+import { paste, pasteAdvice } from "./paste.ts";
 import { newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
 import { hold, newTenant, onEveryDdl, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
 
@@ -215,13 +216,25 @@ onSharedServer("a template with an event trigger that belongs to no extension is
   const { code } = await failure(provider.create(requestFor(server), CALL));
   assertEquals([code, await fault()], ["UnsafeTemplate", "UnsafeTemplate"]);
   await sql(server, `GRANT CONNECT ON DATABASE golden TO "${OPERATOR.user}"`);
-  assertEquals(fixIn(await setupProblem(server, "golden")), ["DROP EVENT TRIGGER audit"]);
+  const cure = await cureFor(await setupProblem(server, "golden"), "", { template_edb: "golden" });
+  await assertRejects(() => paste(server, cure), Error, "ERROR:  This is not the template");
+  await paste(server, cure, golden);
+  assertEquals(await setupProblem(server, "golden"), undefined);
 
+  await sql(server, "CREATE EVENT TRIGGER audit ON ddl_command_end EXECUTE FUNCTION audit()", golden);
   await sql(server, "CREATE EXTENSION tcn; ALTER EXTENSION tcn ADD EVENT TRIGGER audit", golden);
   await provider.delete((await provider.create(requestFor(server), CALL)).id, CALL);
   assertEquals(await fault(), undefined);
   await sql(server, "ALTER DATABASE golden IS_TEMPLATE false");
   await sql(server, "DROP DATABASE golden");
+});
+
+Deno.test("the advised template has nothing that a tenant left in template1", async () => {
+  await using server = await newServer(18);
+  await sql(server, "CREATE TABLE planted ()", { database: "template1" });
+  await pasteAdvice(server, await setupProblem(server, "golden"));
+  assertEquals(await setupProblem(server, "golden"), undefined);
+  assertEquals(await outcome(server, { database: "golden" }, "TABLE planted"), "42P01");
 });
 
 Deno.test("replicas create the operator's database together, and refuse one that others own or can reach", async () => {

@@ -1,11 +1,13 @@
 /** Tests locking, undeleting and purging, and databases that someone dropped, replaced or restored. */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ALTERNATE, enable } from "../../support/logins.ts";
 import { assertRejected, CALL, classOf, failure, listAll } from "../../support/provider_calls.ts";
 import { dropImport } from "../support/imports.ts";
+import { fixIn } from "../support/managed.ts";
 import { runOrThrow } from "../support/process.ts";
+import { pasteAdvice, pasteCure } from "./paste.ts";
 import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
 import { conflictOf } from "../../../src/resource/model/database.ts";
@@ -226,7 +228,7 @@ onSharedServer(
 );
 
 onSharedServer(
-  "a database with another owner is reported with the statements that repair it",
+  "a database with another owner is reported with the steps that repair it",
   async (server, provider) => {
     const { id, owner, login, user } = await newTenant(server, provider, { databaseName: "shop" });
     const neighbor = await newTenant(server, provider);
@@ -250,8 +252,8 @@ onSharedServer(
       await assertRejected(provider.delete(id, CALL), /^Conflict:/);
       await assertRejected(provider.undelete.lock(id, { owner, windowSeconds: 0 }, CALL), /^Conflict:/);
       assertEquals(await classOf(provider.undelete.purge(id, { owner }, CALL)), "busy");
-      await sql(server, /run: (.*;)/.exec(conflict)![1]!);
-      const repaired = await provider.get(id, CALL);
+      await pasteCure(server, conflict, login, "DO $$", { postgres: "dba" });
+      const repaired = await provider.restrictAccess!(id, CALL);
       assertEquals([repaired.state, repaired.problem], ["Available", undefined]);
       await isolated();
     }
@@ -266,6 +268,80 @@ onSharedServer(
     }
     for (const each of [id, neighbor.id]) await provider.delete(each, CALL);
     await sql(server, "DROP ROLE dba");
+  },
+);
+
+onSharedServer(
+  "a superuser's database returns to its tenant only together with its routines",
+  async (server, provider) => {
+    const { id, login, database, user } = await newTenant(server, provider);
+    const routine = "who() RETURNS name SECURITY DEFINER RETURN current_user";
+    await sql(
+      server,
+      `REASSIGN OWNED BY ${user} TO admin; DROP ROLE ${user};
+    CREATE FUNCTION ${routine}; CREATE SCHEMA tools; CREATE FUNCTION tools.${routine}`,
+      { database },
+    );
+    const message = conflictOf(await provider.get(id, CALL));
+    await pasteCure(server, message, login, "CREATE ROLE");
+    await assertRejects(() => pasteCure(server, message, login, "DO $$"), Error, "tools.who()");
+    await sql(server, "DROP SCHEMA tools CASCADE", { database });
+    for (
+      const body of [
+        "event_trigger LANGUAGE plpgsql AS 'BEGIN END'",
+        "boolean LANGUAGE internal AS 'pg_reload_conf'",
+      ]
+    ) {
+      await sql(server, `CREATE FUNCTION powerful() RETURNS ${body}`, { database });
+      await assertRejects(() => pasteCure(server, message, login, "DO $$"), Error, "powerful()");
+      await sql(server, "DROP FUNCTION powerful", { database });
+    }
+    await pasteCure(server, message, login, "DO $$");
+    await provider.logins.setPassword(id, { password: PASSWORD }, CALL);
+    assertEquals(await sql(server, "SELECT who(), n FROM t", login), [{ who: user, n: 1 }]);
+    await provider.delete(id, CALL);
+  },
+);
+
+onSharedServer(
+  "a shared login that holds off a purge keeps its other databases",
+  async (server, provider) => {
+    await sql(
+      server,
+      `CREATE ROLE reporting; CREATE ROLE etl LOGIN PASSWORD '${PASSWORD}' IN ROLE reporting`,
+    );
+    for (const grantee of ["etl", "reporting"]) {
+      const { id, owner, login, database } = await newTenant(server, provider);
+      await sql(
+        server,
+        `GRANT CONNECT ON DATABASE ${database} TO ${grantee}; GRANT INSERT ON t TO ${grantee}`,
+        login,
+      );
+      await provider.undelete.lock(id, { owner, windowSeconds: 0 }, CALL);
+      const { message } = await failure(provider.undelete.purge(id, { owner }, CALL));
+      await (grantee === "etl" ? pasteAdvice(server, message) : pasteCure(server, message, login));
+      await provider.undelete.purge(id, { owner }, CALL);
+      assertEquals(await outcome(server, { user: "etl", password: PASSWORD }), "ok");
+    }
+    await sql(server, "DROP ROLE etl, reporting");
+  },
+);
+
+onSharedServer(
+  "the SQL that discards an outdated record cannot reach a tenant's table",
+  async (server, provider) => {
+    const { id, login, database } = await newTenant(server, provider);
+    await sql(server, "CREATE SCHEMA externaldatabase CREATE TABLE records (key text)", login);
+    const where = `WHERE database = '${database}'`;
+    const [saved] = await sql(server, `SELECT record FROM externaldatabase.records ${where}`, STORE);
+    const adopt = () => provider.tag(id, { [TAG.uid]: "next", [TAG.namespace]: "other" }, CALL);
+    await adopt();
+    await sql(server, `UPDATE externaldatabase.records SET record = '${saved!.record}' ${where}`, STORE);
+    const message = conflictOf(await provider.get(id, CALL));
+    await assertRejects(() => pasteAdvice(server, message, { database }), Error, "cross-database");
+    await sql(server, fixIn(message).join("; "), STORE);
+    assertEquals((await adopt()).state, "Available");
+    await provider.delete(id, CALL);
   },
 );
 

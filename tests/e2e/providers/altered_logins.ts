@@ -5,11 +5,10 @@ import { handOver, type Send } from "../../contract/provider/sql/refusals.ts";
 import { create, lock, logsIn, NEW, OLD, type Subject } from "../../contract/provider/sql/subject.ts";
 import { removal, usernameIn } from "../../support/logins.ts";
 import { CALL, failure } from "../../support/provider_calls.ts";
-import { fixIn } from "../support/managed.ts";
 
 /** Expects a call to fail, runs the statements in its message, and sends it again. */
 export async function afterFix<T>(f: Subject, send: () => Promise<T>): Promise<T> {
-  await f.admin(fixIn((await failure(send())).message).join("; "));
+  await f.follow((await failure(send())).message);
   return await send();
 }
 

@@ -1,8 +1,9 @@
 /** Imports databases that are in the wrong class, open to all tenants or unusable. @module */
 import { assert, assertEquals, assertRejects } from "@std/assert";
+import { pasteAdvice } from "../postgres/paste.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { hold, outcome } from "../postgres/tenants.ts";
-import { fixIn } from "../support/managed.ts";
+import { cureFor, fixIn } from "../support/managed.ts";
 import { connect, startMysql } from "../support/mysql.ts";
 import { TestCluster } from "./cluster.ts";
 
@@ -30,7 +31,8 @@ for (const major of [14, 18] as const) {
       const { username: user = "", password = "" } = await cluster.secret(name, suffix);
       return await sql(server, text, { user, password, database: "legacy" });
     };
-    const fix = async () => admin(fixIn(await messageOf(cluster, "legacy", "ImportIncomplete")).join("; "));
+    const fix = async () =>
+      pasteAdvice(server, await messageOf(cluster, "legacy", "ImportIncomplete"), { database: "legacy" });
     const users = [{ name: "reports", access: "ReadOnly" }];
     await cluster.create("neighbor");
     await cluster.apply("legacy", { providerId: "legacy", users });
@@ -84,7 +86,7 @@ Deno.test("the statements that close an imported database keep its logins, and n
   await cluster.apply("legacy", { providerId: "legacy" });
   const logIn = (user: string, password = "old") => outcome(server, { user, password, database: "legacy" });
 
-  await sql(server, fixIn(await messageOf(cluster, "legacy", "ImportIncomplete", "stranger")).join("; "));
+  await pasteAdvice(server, await messageOf(cluster, "legacy", "ImportIncomplete", "stranger"));
   for (const role of [...apps, "legacy_owner", "reader"]) assertEquals(await logIn(role), "ok", role);
   await cluster.reconcile("legacy");
   await cluster.ready("legacy");
@@ -143,6 +145,10 @@ Deno.test("an import from MariaDB is led to its class, and is not Synced while P
   for (const name of ["legacy", "fresh"]) await cluster.edit(name, { className: "usable" });
   await cluster.ready("fresh");
   await mariadb.sql(fixIn(await messageOf(cluster, "legacy", "ImportIncomplete", "nightly")).join("; "));
+  await mariadb.sql("CREATE TABLE db_legacy.invoices (n INT); GRANT SELECT ON db_legacy.invoices TO PUBLIC");
+  await cluster.reconcile("legacy");
+  const aboutTable = await messageOf(cluster, "legacy", "ImportIncomplete", "invoices");
+  await mariadb.sql(await cureFor(aboutTable, "", { orders: "db_legacy", reporting: "PUBLIC" }));
   await cluster.reconcile("legacy");
   await cluster.ready("legacy");
   using neighbor = await connect({ uri: (await cluster.secret("fresh")).uri! });

@@ -2,9 +2,9 @@
 import { assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { parse } from "yaml";
 import { blockWith } from "../../docs/support.ts";
+import { paste, pasteAdvice } from "../postgres/paste.ts";
 import { newServer, sql } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
-import { fixIn } from "../support/managed.ts";
 import { messageOf } from "../support/operator.ts";
 import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
@@ -132,7 +132,7 @@ Deno.test("an import and each kind of load change only the intended access", asy
       };
       await ns.apply(name, { className: "shared", version: "15", providerId: name, ...users });
       const advice = messageOf(await ns.reaches(name, "Stalled", "True"), "Synced");
-      await sql(from, fixIn(advice).join("; "), { database: name });
+      await pasteAdvice(from, advice, { database: name });
       await site.edb(`reconcile ${name}`);
       Object.assign(expected[name], await probe("user", (await site.secret(`${name}/app`)).uri!));
       assertEquals(expected[name]["user reads the table"], "1");
@@ -206,9 +206,7 @@ Deno.test("an import and each kind of load change only the intended access", asy
       for (
         const [, where, stdin] of refusal.matchAll(/to run \(on the (old|new) .*?\): (.*?;)(?= To undo|$)/gm)
       ) {
-        await runOrThrow("psql", ["-Xv", "ON_ERROR_STOP=1", (where === "old" ? from : to).url], {
-          stdin: stdin!,
-        });
+        await paste(where === "old" ? from : to, stdin!);
       }
       await compare(name, ["secret", "user"]);
     }

@@ -8,6 +8,7 @@ import { shellEnv } from "../../docs/run.ts";
 import { backupsIn } from "../../support/points.ts";
 import { Reader } from "../docs/reader.ts";
 import { isSleeping, READER } from "../move/rig.ts";
+import { paste } from "../postgres/paste.ts";
 import { leftovers, newServer, sql } from "../postgres/support.ts";
 import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
 import { until } from "../support/namespace.ts";
@@ -100,7 +101,7 @@ Deno.test("on a bad day", async (t) => {
     assertEquals(await leftovers(next), []);
     const [statements] = /CREATE ROLE .* NOLOGIN;/.exec(refusal) ?? [];
     assert(statements, refusal);
-    await sql(next, statements);
+    await paste(next, statements);
     const restore = "restore orders --from=backup/latest";
     assertStringIncludes(await site.refused(`${restore} --version=18 --yes`), "--without-role=unwanted");
     const [, lostLogins] = /do not return.*?: (.*?)\./.exec(await site.edb(`${restore} ${flags}`)) ?? [];

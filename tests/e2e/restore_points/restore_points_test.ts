@@ -7,10 +7,13 @@ import {
   assertRejects,
   assertStringIncludes,
 } from "@std/assert";
+import { blockWith } from "../../docs/support.ts";
 import { LONG, longTest } from "../../support/long.ts";
 import { leftBehindIn } from "../../support/points.ts";
+import { paste } from "../postgres/paste.ts";
 import { leftovers, newServer, OPERATOR, sql, withStore } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
+import { REPAIRS } from "../support/managed.ts";
 import { Namespace, request, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
 import { concurrently } from "../support/steps.ts";
@@ -79,6 +82,8 @@ async function assertRestored(app: App, server = app.rig.to): Promise<void> {
   await assertRejects(() => app.write(reader));
 }
 
+const GUIDE = "docs/tasks/developer/copy-and-restore.md";
+
 async function restoreRepeatedly(app: App): Promise<void> {
   await succeeds(app.shell(`${COPY}; kubectl edb copy db other`));
   await app.write();
@@ -87,7 +92,14 @@ async function restoreRepeatedly(app: App): Promise<void> {
   assertEquals(points.map(({ kind }) => kind), ["Replaced", "Replaced", "Copy", "Copy"]);
   const fourth = await app.shell(`${RESTORE}; ${RESTORE}`);
   assertEquals(fourth.code, 1);
-  await sql(app.rig.from, advisedSql(fourth.stderr));
+  const edb = (script: string) =>
+    succeeds(app.rig.shell(script.replaceAll(" orders", ` db -n ${app.ns.name}`)));
+  const sizes = await edb(await blockWith(GUIDE, "pg_database_size"));
+  const names = Array.from(sizes.matchAll(/(db_replaced\w+) .* \d+ [kM]B/g), ([, name]) => name!);
+  assertEquals(names, fourth.stderr.match(/db_replaced\w+/g));
+  await edb(/kubectl edb connect .*'/.exec(fourth.stderr)![0].replace("<name>", names[1]!));
+  await edb(`REPLACED=${names[2]}; ${await blockWith(GUIDE, "DROP DATABASE")}`);
+  assertEquals((await statusOf(app)).points, points.slice(1));
   await succeeds(app.shell(`${RESTORE}; kubectl edb restore db --from=${points[1]!.name} --yes`));
   await assertRestored(app, app.rig.from);
 }
@@ -131,11 +143,23 @@ async function recreateAfterMove(
 
 /** These share the servers with each other. */
 const STORIES: Record<string, Story> = {
-  "the original returns by its name after several restores, whose advice has spared it": async (rig) =>
-    await restoreRepeatedly(await App.create(rig, named())),
+  "the original returns by its name after several restores, and after the team has freed the disk": async (
+    rig,
+  ) => await restoreRepeatedly(await App.create(rig, named())),
   "a moved database is dropped: the old one stays until the advised restore has brought it back": (rig) =>
     dropAfterMove(rig, named()),
   "a moved database is dropped, and onMissing makes an empty one": (rig) => recreateAfterMove(rig, {}),
+  async "an administrator frees the disk of what a protected database's move has left"(rig) {
+    const { app, old, moved } = await movedApp(rig, { deletionProtection: true }, restoreByMistake);
+    const inUse = await succeeds(rig.shell(await blockWith(REPAIRS, "kubectl get edb -A")));
+    assertEquals([old, moved].map(({ status }) => inUse.includes(status!.providerId!)), [false, true]);
+    assertStringIncludes(inUse, `${old.status!.providerId!.split("/")[0]} 127.0.0.1:${rig.from.port}`);
+    for (const orders of await dataOn(rig.from, old)) {
+      await paste(rig.from, await blockWith(REPAIRS, "DROP DATABASE", { orders }));
+    }
+    await app.ns.waitFor("db", ({ status }) => !status!.restorePoints?.length);
+    await app.write();
+  },
   async "a moved database is dropped, and someone creates it again"(rig) {
     const { app, old, secret: { database, username } } = await movedApp(rig);
     await sql(rig.to, `DROP DATABASE ${database} WITH (FORCE)`);
@@ -301,7 +325,7 @@ const MORE_DISASTERS: typeof DISASTERS = {
     assertStringIncludes(statement, "db_moved__");
     assertEquals(await sql(third, statement).catch(({ code }) => code), "3D000");
     assertEquals(await kindsOf("db"), ["Moved", "Moved", "Replaced", "Copy"]);
-    await sql(rig.to, statement);
+    await paste(rig.to, statement);
     await succeeds(app.shell(move));
 
     const providerId = await app.ns.provision("db", { ...app.spec, deletionPolicy: "Retain" });

@@ -1,7 +1,7 @@
 /** What the imitations of managed servers share. @module */
-import { assert } from "@std/assert";
+import { assert, assertNotMatch } from "@std/assert";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
-import { read } from "../../docs/support.ts";
+import { blockWith, codeBlocks, read } from "../../docs/support.ts";
 import { CALL } from "../../support/provider_calls.ts";
 
 /** Returns the SQL directly under these headings of docs/tasks/administrator/managed-servers.md, which links to the vendors' pages. */
@@ -25,4 +25,23 @@ export function fixIn(message: string | undefined): string[] {
   const [, statements] = /to run[^:]*: (.*);/.exec(message ?? "") ?? [];
   assert(statements !== undefined, `no fix in: ${message}`);
   return statements.split("; ");
+}
+
+/** The guide for the problems whose messages have no SQL. */
+export const REPAIRS = "docs/tasks/administrator/repair.md";
+
+/** Asserts that a message has no SQL. Returns the first SQL block with these `words` in the section that it links to. */
+export async function cureFor(
+  message: string | undefined,
+  words = "",
+  names: Readonly<Record<string, string>> = {},
+): Promise<string> {
+  assertNotMatch(message!, /to run|\b(ALTER|CREATE|DROP|GRANT|REVOKE) [A-Z]+ /);
+  const [, page, anchor] = /.*(docs\/\S+\.md)#([\w-]+)/s.exec(message!) ?? [];
+  assert(page, `no link in: ${message}`);
+  const section = (await read(page)).split(/^## /m).find((text) =>
+    text.toLowerCase().replaceAll(" ", "-").startsWith(`${anchor}\n`)
+  );
+  const block = codeBlocks(section!).find(({ language, text }) => language === "sql" && text.includes(words));
+  return await blockWith(page, block!.text, names);
 }

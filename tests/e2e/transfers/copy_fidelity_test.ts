@@ -3,6 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { CALL, classOf, failure } from "../../support/provider_calls.ts";
+import { pasteCure } from "../postgres/paste.ts";
 import { runJob } from "../support/local_jobs.ts";
 import { newCopy } from "../postgres/copies.ts";
 import { selectGroupOf, sql } from "../postgres/support.ts";
@@ -11,7 +12,6 @@ import { newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenant
 const within = (namespace: string) => ({
   tags: { [TAG.uid]: crypto.randomUUID(), [TAG.namespace]: namespace },
 });
-const statementIn = (message: string) => /to run \(.*?\): (.*;)/.exec(message)![1]!;
 
 async function addWriter(provider: PostgresProvider, id: string) {
   const login = { user: "app", access: "ReadWrite", alternate: false } as const;
@@ -38,7 +38,7 @@ onSharedServer(
     );
     await sql(
       server,
-      "CREATE PUBLICATION whole FOR ALL TABLES; CREATE PUBLICATION part FOR TABLES IN SCHEMA s",
+      "CREATE PUBLICATION whole FOR ALL TABLES WITH (publish = 'insert'); CREATE PUBLICATION part FOR TABLES IN SCHEMA s",
       { database: source.database },
     );
     const facts = ({ database }: { database: string }) =>
@@ -62,7 +62,13 @@ onSharedServer(
       await using second = await newCopy(server, provider, copy, within("shop"));
       assertEquals((await second.fill()).notices, []);
       await second.finish();
-      await sql(server, statementIn(notices[1]!), { database: second.login.database });
+      await pasteCure(server, notices[1], second.login, "CREATE", { changes: "whole" });
+      await sql(
+        server,
+        "CREATE TABLE keyless AS TABLE t; UPDATE keyless SET n = 2; DROP TABLE keyless",
+        second.login,
+      );
+      await pasteCure(server, notices[1], second.login, "ALTER", { sales: "part", public: "s" });
       await sql(server, `REVOKE ALL ON t FROM ${other.user}`, source.login);
       assertEquals(await facts(second.login), await facts(source));
 
@@ -140,9 +146,10 @@ onSharedServer(
       ALTER TABLE t ADD place "Geo".earth; ALTER DATABASE ${source.database} SET hnsw.ef_search = 200`,
         { database: source.database },
       );
-      await sql(server, statementIn((await failure(copy.open(2))).message), {
-        database: copy.login.database,
-      });
+      const refusal = (await failure(copy.open(2))).message;
+      for (const [, extension, schema] of refusal.matchAll(/(\w+) in schema ("\w+")/g)) {
+        await pasteCure(server, refusal, copy.login, "", { vector: extension!, extensions: schema! });
+      }
       assertMatch((await copy.fill(3)).notices.join(), /hnsw\.ef_search/);
       await copy.finish(3);
       assertEquals(await outcome(server, copy.login, `SELECT place, "Geo".earth() FROM t`), "ok");

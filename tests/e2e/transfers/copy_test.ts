@@ -4,6 +4,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { CALL, classOf, failure, listAll, waitFor } from "../../support/provider_calls.ts";
 import { LONG } from "../../support/long.ts";
+import { pasteAdvice } from "../postgres/paste.ts";
 import { dropImport } from "../support/imports.ts";
 import { runJob } from "../support/local_jobs.ts";
 import type { PostgresServer } from "../support/postgres.ts";
@@ -70,7 +71,7 @@ withSource("a copy under write load is consistent and complete", async (server, 
   const refusal = await failure(copy.open());
   assertEquals(refusal.errorClass, "rejected");
   assert(refusal.message.includes("table public.t"), refusal.message);
-  await sql(server, /CREATE EXTENSION.*/.exec(refusal.message)![0], { database: copy.login.database });
+  await pasteAdvice(server, refusal.message, { database: copy.login.database });
 
   const write =
     `WITH d AS (INSERT INTO "Odd ""one".debit DEFAULT VALUES RETURNING id) INSERT INTO credit TABLE d`;

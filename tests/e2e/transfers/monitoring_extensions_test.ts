@@ -5,6 +5,7 @@ import { CALL, failure } from "../../support/provider_calls.ts";
 import { advisedSql } from "../move/rig.ts";
 import { newCopy } from "../postgres/copies.ts";
 import { newMove } from "../postgres/moves.ts";
+import { paste } from "../postgres/paste.ts";
 import { type Live, restoring } from "../postgres/restores.ts";
 import { newServer, OPERATOR, providerOn, requestFor, sql, withStore } from "../postgres/support.ts";
 import { newTenant, onSharedServer } from "../postgres/tenants.ts";
@@ -33,7 +34,7 @@ Deno.test("a copy, a restore and a move leave out pg_stat_statements and pgaudit
   assertEquals([named(copy.notices), await extensions(from, copy)], [expected, []]);
 
   const inCopy = { database: copy.login.database };
-  await sql(from, advisedSql(copy.notices[0]!), inCopy);
+  await paste(from, advisedSql(copy.notices[0]!), inCopy);
   assertEquals(await extensions(from, copy), ["pg_stat_statements"]);
   await db.sql("DELETE FROM t");
   assertEquals(named(await db.check(copy)).toSorted(), expected);
@@ -96,7 +97,9 @@ Deno.test("pg_stat_statements comes from the class's template, unless that does 
   // What an administrator installs in the target must survive the next attempt.
   await db.admin(`${INSTALL}; CREATE EXTENSION pg_buffercache`);
   await using second = await newCopy(server, provider, db);
-  await sql(server, advisedSql((await failure(second.open(1))).message), { database: second.login.database });
+  await paste(server, advisedSql((await failure(second.open(1))).message), {
+    database: second.login.database,
+  });
   await second.fill(2);
 
   await inTemplate("DROP TABLE t");

@@ -5,13 +5,14 @@ import { isLeftBehind } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { READER } from "../../support/logins.ts";
 import { CALL, failure, waitFor } from "../../support/provider_calls.ts";
-import { advisedSql } from "../move/rig.ts";
 import { LOGIN } from "../postgres/copies.ts";
 import { newMove } from "../postgres/moves.ts";
+import { paste } from "../postgres/paste.ts";
 import { restoring } from "../postgres/restores.ts";
 import { leftovers, newServer, OPERATOR, providerOn, sql, STORE, withStore } from "../postgres/support.ts";
 import { newTenant, outcome } from "../postgres/tenants.ts";
 import { runJob } from "../support/local_jobs.ts";
+import { cureFor } from "../support/managed.ts";
 
 /** The servers stop when the test process exits. */
 let servers: ReturnType<typeof startServers> | undefined;
@@ -121,7 +122,7 @@ test("keeps its filled database if the old one was dropped", async (f) => {
   assertEquals(await f.hasTarget(), true);
 });
 
-test("works after the old server has lost track of one, once the advised statement has run", async (f) => {
+test("works after the old server has lost track of one, once its database was dropped as the guide says", async (f) => {
   const restore = await f.backUp();
   const forgotten = await f.request();
   await forgotten.open();
@@ -131,7 +132,8 @@ test("works after the old server has lost track of one, once the advised stateme
     const { details } = await f.provider.transfers.source(ref).describe(CALL);
     await f.provider.transfers.target(ref).check(details, CALL);
   };
-  await sql(f.to, advisedSql((await failure(check())).message));
+  const { message } = await failure(check());
+  await paste(f.to, await cureFor(message, "", { orders: /db_\w+/.exec(message)![0] }));
   await check();
   assertEquals(await f.hasTarget(), false);
 });

@@ -1,10 +1,11 @@
 /** Runs the SQL that keeps other logins out of a database during its move, and the SQL that undoes it. @module */
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertNotMatch, assertRejects } from "@std/assert";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { READER } from "../../support/logins.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import { advisedSql, undoingSql } from "../move/rig.ts";
 import { newMove } from "../postgres/moves.ts";
+import { paste } from "../postgres/paste.ts";
 import { restoring } from "../postgres/restores.ts";
 import { newServer, OPERATOR, providerOn, sql, TRANSFER_MAJORS, withStore } from "../postgres/support.ts";
 import { hold, newTenant, outcome, PASSWORD } from "../postgres/tenants.ts";
@@ -151,14 +152,14 @@ for (const major of TRANSFER_MAJORS) {
 
         const message = await refusal();
         const admin = isManaged ? OPERATOR : {};
-        await sql(from, advisedSql(message), admin);
+        await paste(from, advisedSql(message), admin);
         assertEquals(await session.isOpen(), false);
         assertEquals(await outcome(from, { ...web, database: "postgres" }) === "ok", !disables);
         await db.sql(each.query ?? "TABLE t");
         await move.fill();
         await move.finish();
-        await sql(to, undoingSql(message, "new"), admin);
-        await sql(from, undoingSql(message, "old"), admin);
+        await paste(to, undoingSql(message, "new"), admin);
+        await paste(from, undoingSql(message, "old"), admin);
         assertEquals(await acl(to), before);
         assertEquals([await outcome(to, web, write), await outcome(from, { ...web, database: "postgres" })], [
           "ok",
@@ -171,7 +172,17 @@ for (const major of TRANSFER_MAJORS) {
       await using stack = new AsyncDisposableStack();
       const { db, fill, move, refusal } = await setUp(stack, from, to);
       await db.admin(fill("ALTER ROLE WEB NOINHERIT; GRANT OWNER TO WEB"));
-      await sql(from, advisedSql(await refusal()));
+      await paste(from, advisedSql(await refusal()));
+      await move.source().describe(CALL);
+    });
+
+    await t.step("despite another tenant's login, which no advice disables", async () => {
+      await using stack = new AsyncDisposableStack();
+      const { db, fill, move, refusal } = await setUp(stack, from, to);
+      const { user } = await newTenant(from, stack.use(providerOn(from.urlOf(OPERATOR))));
+      await db.sql(fill(`${CONNECT} ${user} WITH GRANT OPTION; ${INSERT} ${user}`));
+      assertNotMatch(await refusal(), /NOLOGIN/);
+      await db.sql(`REVOKE ALL ON t FROM ${user}`);
       await move.source().describe(CALL);
     });
 
@@ -181,7 +192,7 @@ for (const major of TRANSFER_MAJORS) {
       await db.admin(fill("GRANT OWNER TO WEB"));
       await using session = await hold(from, web, fill("SET ROLE OWNER"));
       await db.admin(fill("REVOKE OWNER FROM WEB"));
-      await sql(from, advisedSql(await refusal()));
+      await paste(from, advisedSql(await refusal()));
       assertEquals(await session.isOpen(), false);
       await move.source().describe(CALL);
     });
@@ -190,7 +201,7 @@ for (const major of TRANSFER_MAJORS) {
       await using stack = new AsyncDisposableStack();
       const { db, fill, move, refusal } = await setUp(stack, from, to);
       await db.admin(fill("ALTER DATABASE DB SET track_counts = off"));
-      await sql(from, advisedSql(await refusal()));
+      await paste(from, advisedSql(await refusal()));
       await db.sql(fill("GRANT TRUNCATE ON t TO READERS"));
       await db.sql(/REVOKE .*;/.exec(await refusal())![0]);
       await move.source().describe(CALL);
@@ -212,10 +223,10 @@ for (const major of TRANSFER_MAJORS) {
         const messages = [];
         for (const _ of [1, 2]) {
           messages.push(await refusal());
-          await sql(from, advisedSql(messages.at(-1)!));
+          await paste(from, advisedSql(messages.at(-1)!));
         }
         await move.source().describe(CALL);
-        for (const message of messages) await sql(from, undoingSql(message, "new"));
+        for (const message of messages) await paste(from, undoingSql(message, "new"));
         assertEquals(await acl(), before);
       },
     );

@@ -8,6 +8,7 @@ import { codeBlocks, read } from "../../docs/support.ts";
 import { LONG } from "../../support/long.ts";
 import { pointOfDatabase } from "../../support/points.ts";
 import { CALL, classOf, failure, waitFor } from "../../support/provider_calls.ts";
+import { paste, pasteCure } from "../postgres/paste.ts";
 import { type PostgresMajor, type PostgresServer, startPostgres } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
 import { type Live, newImport, restoring } from "../postgres/restores.ts";
@@ -98,9 +99,9 @@ for (const [kind, majors] of Object.entries(KINDS)) {
       "INSERT INTO t VALUES (2); ALTER TABLE t ADD UNIQUE (n); CREATE TABLE later (n int REFERENCES t (n))",
     );
     const identity = async () => {
-      const { access, state, dropStatement, tags, configuration } = await provider.get(db.id, CALL);
+      const { access, state, dropAdvice, tags, configuration } = await provider.get(db.id, CALL);
       const roles = await sql(server, "TABLE pg_authid ORDER BY oid");
-      return [access, state, dropStatement, tags, configuration?.settings, roles];
+      return [access, state, dropAdvice, tags, configuration?.settings, roles];
     };
     const before = await identity();
     await db.check(copy);
@@ -168,7 +169,11 @@ withLive("a restore keeps grants and settings, or prints their statements", asyn
   const notices = await db.check(copy);
   assertNotMatch(notices.join(), /hunter|9MB/);
   await db.restore(copy);
-  for (const notice of notices) await db.admin(advice(notice));
+  for (const notice of notices) {
+    if (notice.includes("everything")) {
+      await pasteCure(server, notice, db.login, "", { changes: "everything" });
+    } else await paste(server, advice(notice), { database });
+  }
   await sql(server, `REVOKE pg_signal_backend FROM "${OPERATOR.user}"`); // Other tests share the server.
   assertEquals(await state(), before);
   await db.sql("TABLE mine");
@@ -232,7 +237,7 @@ for (const major of [15, 18] as const) {
     await using session = await hold(server, monitor);
     const fix = advice(await refusal(db.check(copy)));
     assertEquals([...warnings, await refusal(db.undo())].map(advice), [fix, fix, fix]);
-    await sql(server, fix);
+    await paste(server, fix);
     await db.sql("DELETE FROM t");
     assertEquals(await db.check(copy), []);
     await db.restore(copy);
@@ -376,27 +381,44 @@ withLive("replaced data is bounded, and outlasts a dropped database", async (db,
     await sql(server, `DROP DATABASE ${db.login.database} WITH (FORCE)`);
     return await refusal(provider.undelete.purge(id, { owner }, CALL));
   };
-  await sql(server, /GRANT.*?;.*?;/.exec(await dropAndPurge())![0]);
+  await paste(server, /GRANT.*?;.*?;/.exec(await dropAndPurge())![0]);
   assertEquals([await db.rows(), (await provider.get(id, CALL)).state], [[2], "Available"]);
-  await sql(server, advice(await dropAndPurge()));
+  await paste(server, advice(await dropAndPurge()));
 });
 
-withLive("the advice that makes room spares the original, also after an undo", async (db, server) => {
-  const copy = await db.copy();
-  await db.sql("UPDATE t SET n = 2");
-  await db.restore(copy);
-  await db.restore(copy);
-  const undo = await db.accept({
-    id: db.id,
-    owner: db.owner,
-    replaced: pointOfDatabase((await db.replaced())[0]!),
-  });
-  await db.finish(undo);
-  await db.restore(copy);
-  await sql(server, advice(await refusal(db.check(copy))));
-  await db.undo();
-  assertEquals([await db.rows(), await db.check(copy)], [[2], []]);
-});
+withLive(
+  "a fourth restore chooses no data to give up, and marks the original, also after an undo",
+  async (db, server) => {
+    const copy = await db.copy();
+    await db.sql("UPDATE t SET n = 2");
+    await db.restore(copy);
+    assertEquals(await db.check(copy), []);
+    await db.restore(copy);
+    const undo = await db.accept({
+      id: db.id,
+      owner: db.owner,
+      replaced: pointOfDatabase((await db.replaced())[0]!),
+    });
+    await db.finish(undo);
+    await db.restore(copy);
+    const message = await refusal(db.check(copy));
+    const names = await db.replaced();
+    const listed = message.matchAll(/(db_replaced\w+) \(replaced 2.*?, used for (?:[1-9]|.*?(original))/g);
+    assertEquals(Array.from(listed, (match) => match.slice(1)), [
+      [names[0], undefined],
+      [names[1], undefined],
+      [names[2], "original"],
+    ]);
+    const [statement] = /DROP DATABASE [^']+/.exec(message)!;
+    await paste(server, statement, { ignoresErrors: true });
+    assertEquals(await db.replaced(), names);
+
+    await db.sql(statement.replace("<name>", names[0]!));
+    await db.undo();
+    assertEquals(await db.rows(), [2]);
+    assertStringIncludes((await db.check(copy)).join(), "last of 3");
+  },
+);
 
 withLive(
   "replaced data is not purged once someone has dropped the database",
@@ -427,7 +449,8 @@ onSharedServer("an import's original is never purged, even after an undo", async
     await db.undo();
     const request = { owner: db.owner, name: (await db.replaced())[0]! };
     await refusal(provider.delete(db.id, CALL));
-    await sql(server, advice(await refusal(provider.transfers.purgeReplaced(db.id, request, CALL))));
+    await refusal(provider.transfers.purgeReplaced(db.id, request, CALL));
+    await db.sql(`DROP DATABASE ${request.name}`);
   }
   await sql(server, "DROP ROLE legacy");
 }, [15]);
@@ -448,7 +471,7 @@ withLive("replaced data that the record does not prove is listed and kept", asyn
   await provider.tag(id, tags, CALL);
   await db.undo();
   assertEquals(await db.rows({ database: db.login.database }), [2]);
-  await sql(server, advice(await refusal(provider.delete(id, CALL))));
+  await paste(server, advice(await refusal(provider.delete(id, CALL))));
   await provider.delete(id, CALL);
 });
 
@@ -500,7 +523,7 @@ Deno.test("a restore names what an administrator must do, and backups cover its 
     const message = await refusal(db.check(copy));
     assertStringIncludes(message, cause);
     assertStringIncludes(copy.notices.join(), message);
-    if (cause !== "pg_buffercache") await db.admin(advice(message));
+    if (cause !== "pg_buffercache") await paste(server, advice(message), { database: db.login.database });
   }
   assertEquals(await leftovers(server), before);
   await restoring(server, seeded, db).restore(copy);
@@ -529,7 +552,7 @@ withLive("a restore names the schema that every user could write to afterward", 
   const notices = await db.check(copy);
   await using _client = await hold(server, db.login, "INSERT INTO t VALUES (2)");
   await db.restore(copy);
-  for (const notice of notices) await db.admin(advice(notice));
+  for (const notice of notices) await paste(server, advice(notice), { database: db.login.database });
   assertEquals(
     [await db.rows(reader), await outcome(server, reader, "BEGIN READ WRITE; CREATE TABLE u ()")],
     [[1], DENIED],
@@ -615,4 +638,23 @@ onSharedServer(
     await sql(server, "DROP ROLE legacy");
   },
   [15],
+);
+
+withLive(
+  "no name or encoding turns the advice about a subscription or an extension into a command",
+  async (db, server) => {
+    const { database } = db.login;
+    const name = '"中"" \\echo forged"';
+    const copy = await db.copy();
+    await db.admin(
+      `CREATE SUBSCRIPTION ${name} CONNECTION '' PUBLICATION p WITH (connect = false, slot_name = NONE);
+    CREATE SCHEMA ${name}; CREATE EXTENSION pg_stat_statements SCHEMA ${name};
+    ALTER DATABASE ${database} SET client_encoding = GBK`,
+    );
+    assertEquals(await paste(server, advice(await refusal(db.check(copy))), { database }), []);
+    await db.check(copy);
+    const { login, notices } = await db.copy();
+    await pasteCure(server, notices[0], login, "", { vector: "pg_stat_statements" });
+    await sql(server, "SELECT 'extensions.pg_stat_statements'::regclass", login);
+  },
 );

@@ -6,6 +6,7 @@ import { CALL, failure } from "../../support/provider_calls.ts";
 import { advisedSql } from "../move/rig.ts";
 import { newCopy } from "../postgres/copies.ts";
 import { newMove } from "../postgres/moves.ts";
+import { paste } from "../postgres/paste.ts";
 import { type Live, restoring } from "../postgres/restores.ts";
 import { newServer, OPERATOR, providerOn, sql, withStore } from "../postgres/support.ts";
 import { newTenant, onEveryDdl, outcome } from "../postgres/tenants.ts";
@@ -96,7 +97,7 @@ Deno.test("a copy, a restore and a move bring every row once the operator has BY
   const reader = await db.addLogin(READER);
   {
     await using copy = await newCopy(server, provider, live);
-    await sql(server, advice(await refusal(copy.open())));
+    await paste(server, advice(await refusal(copy.open())));
     assertEquals(await bypassing(server), []);
     const { env } = await copy.open();
     assertEquals(await bypassing(server), [env.SOURCE_USER]);
@@ -131,7 +132,7 @@ Deno.test("on PostgreSQL 15, the owner suspends the forcing, and every target ge
   await db.sql(advice(copy.notices[0]!));
   await assertForced(server, live.login);
 
-  await sql(server, advice(await refusal(db.check(copy))), copy.login);
+  await paste(server, advice(await refusal(db.check(copy))), copy.login);
   await db.restore(copy);
   await assertForced(server, live.login);
 
@@ -142,7 +143,7 @@ Deno.test("on PostgreSQL 15, the owner suspends the forcing, and every target ge
   await assertForced(to, live.login);
 
   const leftBehind = { ...live, replaced: pointOfDatabase(replaced!) };
-  await sql(server, advisedSql(await refusal(moved.check(leftBehind))), { database: replaced! });
+  await paste(server, advisedSql(await refusal(moved.check(leftBehind))), { database: replaced! });
   const staged = { database: (await moved.stage(leftBehind)).staging };
   assertEquals(await moved.rows(staged), [1, 2, 3]);
   assertEquals(await column(to, "SELECT relforcerowsecurity FROM pg_class WHERE relname = 't'", staged), [

@@ -23,6 +23,8 @@ export interface Subject extends AsyncDisposable {
   readonly mutates: RegExp;
   /** Runs a statement as the administrator, by default in the operator's database. */
   admin(text: string, database?: string): Promise<Record<string, unknown>[]>;
+  /** Runs the SQL that a message gives an administrator. */
+  follow(message: string): Promise<unknown>;
   /** Returns whether a session holds the operator's mutex for this database name. */
   holdsMutex(name: string): Promise<boolean>;
   /** Lists the generated users that are not disabled. */
