@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { shellWord } from "../util/text.ts";
 
 /** The format of a backup's ID: when it began, and a suffix that makes it unique. */
 export const BACKUP_ID = /^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$/;
@@ -58,11 +57,8 @@ export interface BackupSettings {
   readonly verifyMaxBytes: number;
 }
 
-/** Returns the shell command that removes a folder of the bucket, given its `s3://` or `file://` URL. */
-export function removalCommand(folder: string): string {
-  if (folder.startsWith("s3:")) return `aws s3 rm --recursive ${folder}`;
-  return `rm -r ${shellWord(folder.slice("file://".length))}`;
-}
+/** Messages link here instead of advising a removal, because in a rehearsal the backups are production's. */
+export const UNCLAIMED_GUIDE = "docs/reference/backups.md#unclaimed-backups";
 
 /** The steps for a load that changes the owners of views or routines that row-level security limits. */
 export const ROW_SECURITY_GUIDE = "docs/tasks/administrator/keep-row-security.md";

@@ -11,7 +11,7 @@ import {
   MAX_OTHER_CLUSTERS,
   MAX_UNRECOVERED,
 } from "../../api/backup_schema.ts";
-import { PATHS_SHOWN } from "../../api/backups.ts";
+import { PATHS_SHOWN, UNCLAIMED_GUIDE } from "../../api/backups.ts";
 import type { Condition } from "../../api/schema.ts";
 import { normalize, oneLine } from "../../resource/conditions/condition.ts";
 
@@ -54,7 +54,7 @@ export function backupsReady(bucket: BucketReport): Verdict {
       "UnreadableBackups",
       `The backups in ${somePaths(unreadable)} are damaged or archived, or have another key, ` +
         "so they are neither used nor expired. " +
-        "Add their key to ageIdentity, after the current one. If nobody needs them, remove their folders.",
+        `Add their key to ageIdentity, after the current one. If nobody needs them, see ${UNCLAIMED_GUIDE}.`,
     );
   }
   if (expiryProblem === undefined) return result("True", "Available", `Backups are stored in ${url}.`);
@@ -116,5 +116,5 @@ function unclaimedNote({ survey }: BucketReport): string {
   const folders = somePaths(unclaimed);
   return ` The backups in ${folders} never expire, because they may be the last data of a database ` +
     "that is on none of the class's servers. To recover it, apply its manifest again. " +
-    "The other choices are in docs/reference/backups.md#unclaimed-backups.";
+    `The other choices are in ${UNCLAIMED_GUIDE}.`;
 }

@@ -4,13 +4,14 @@
  * @module
  */
 import type { ClassBackupsStatus } from "../../api/backup_schema.ts";
-import { removalCommand } from "../../api/backups.ts";
+import { UNCLAIMED_GUIDE } from "../../api/backups.ts";
 import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { formatQuantity } from "../../api/quantity.ts";
 import { skipAdvice } from "../../api/skip_request.ts";
 import { currentCondition, isLost, nameOf } from "../cluster/resource.ts";
 import type { Invocation } from "../invocation.ts";
 import { table } from "../status/format.ts";
+import { kubectlCommand } from "../terminal/shell.ts";
 import type { Survey } from "./survey.ts";
 
 /** Returns whether the operator has compared the whole bucket with the servers, or the class has no bucket. */
@@ -76,10 +77,10 @@ export function missingClusters(
  * Returns lines about the databases that exist only in the bucket, and a line if the operator has not
  * finished looking for them. Any line means that the recovery is incomplete.
  */
-export function bucketProblems(survey: Survey): string[] {
+export function bucketProblems(invocation: Invocation, survey: Survey): string[] {
   const { backups, conditions } = survey.status;
   const { unrecovered = [], unrecoveredCount = 0 } = backups ?? {};
-  const lines = unrecovered.flatMap((each) => unrecoveredLines(survey, each));
+  const lines = unrecovered.flatMap((each) => unrecoveredLines(invocation, survey, each));
   if (unrecoveredCount > unrecovered.length) {
     lines.push(`In all, ${unrecoveredCount} databases exist only in the bucket. A later run names the rest.`);
   }
@@ -92,6 +93,7 @@ export function bucketProblems(survey: Survey): string[] {
 }
 
 function unrecoveredLines(
+  { kubectlFlags }: Invocation,
   { resources, all }: Survey,
   database: ClassBackupsStatus["unrecovered"][number],
 ): string[] {
@@ -106,15 +108,17 @@ function unrecoveredLines(
       heading,
       "  To recover it, apply its manifest again, and repeat the command.",
       `  If its data now lives under another name, ${skip}.`,
-      `  If nobody needs it, remove its backups: ${paths.map(removalCommand).join(" && ")}`,
+      `  Its backups in ${paths.join(" and ")} never expire. The other choices are in ${UNCLAIMED_GUIDE}.`,
     ];
   }
   // The summary already has that resource, with the commands in its condition.
   const isReported = isLost(resource) || currentCondition(resource, "Synced")?.reason === "DatabaseExists";
   if (isReported && resources.includes(resource)) return [];
+  const inNamespace = { kubectlFlags: [...kubectlFlags, `--namespace=${namespace}`] };
+  const restore = kubectlCommand(inNamespace, `edb restore ${name}`);
   return [
     heading,
-    `  A resource has its name, but not its data. To choose a backup, run "kubectl edb restore ${name} -n ${namespace}".`,
+    `  A resource has its name, but not its data. To choose a backup, run "${restore}".`,
     `  If nobody needs that data, or it now lives under another name, ${skip}.`,
   ];
 }

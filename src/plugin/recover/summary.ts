@@ -47,7 +47,7 @@ export function printSummary(invocation: Invocation, survey: Survey, failures: F
     ...missingClusters(invocation, survey),
     ...remainingResources(survey, failures),
     ...takenOver(invocation, survey),
-    ...bucketProblems(survey),
+    ...bucketProblems(invocation, survey),
     ...unreachableServers(survey.status).map(({ address }) => {
       const remove = kubectlCommand(invocation, `edb server remove ${className} ${address} --lost`);
       return `${address} is unreachable. Bring it back if you can. If it is lost, run "${remove}", and repeat the command.`;

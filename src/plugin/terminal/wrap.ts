@@ -5,7 +5,7 @@
  */
 
 /** A command or SQL after a colon, up to the end of the message. Otherwise, a word with any quotation in it. */
-const UNBREAKABLE = /(?<=: )(?:kubectl |aws |[A-Z]{2,} ).*|(?:"[^"]*"|\S)+/g;
+const UNBREAKABLE = /(?<=: )(?:kubectl |[A-Z]{2,} ).*|(?:"[^"]*"|\S)+/g;
 
 /** Returns lines of at most `width` characters. A command stays on one line at any length, so that it can be pasted. */
 export function wrap(message: string, width: number): string[] {

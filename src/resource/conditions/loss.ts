@@ -105,5 +105,5 @@ export function backupObstacle(ctx: Context, lost: readonly LostDatabase[]): str
     ctx.view.class.recovery,
     true,
   ) ??
-    `To recover it, delete this resource and apply it with the className ${className}.`;
+    `To recover it, save any data that this resource has, and then re-create it with the className ${className}.`;
 }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertNotMatch } from "@std/assert";
 import { replacedIn } from "../../support/points.ts";
 import { sample } from "../../support/sample.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
@@ -94,6 +94,8 @@ backupTest(
     rig.setKeys("second");
     await rig.skip(15 * DAY);
     assertEquals([rig.backupsReady(), rig.stored()[0]], ["False/UnreadableBackups", backup]);
+    // In a rehearsal with the wrong key, these are production's backups.
+    assertNotMatch(JSON.stringify(rig.classes.get("gold")!.status), /remove/);
     assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Refused");
     rig.configure({ keep: "30d" });
     rig.setKeys("second first");

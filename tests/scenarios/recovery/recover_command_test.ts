@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import REFERENCE from "../../../docs/reference/backups.md" with { type: "text" };
 import { UNLOADABLE_ADVICE } from "../../../src/api/restore_points.ts";
 import type { Trial } from "../../../src/backups/manifest.ts";
@@ -237,7 +237,11 @@ lossTest(
 lossTest(
   "recover fails for a database that is only in the bucket, until its backups are removed",
   async (rig) => {
-    const [, folder] = /aws s3 rm --recursive s3:..bucket.prefix.(\S+)/.exec(await loseRetained(rig))!;
+    const output = await loseRetained(rig);
+    // In a rehearsal, these are production's backups.
+    assertNotMatch(output, /\brm\b/);
+    assertStringIncludes(output, "#unclaimed-backups");
+    const [, folder] = /s3:..bucket.prefix.(\S+)/.exec(output)!;
     for (const key of rig.bucket.objects.keys()) if (key.startsWith(folder!)) rig.bucket.objects.delete(key);
     await exitsWith(0, rig);
   },
@@ -294,3 +298,20 @@ for (const version of [13, 18]) {
     await exitsWith(0, rig, /--version=\d+/.exec(output)![0]);
   });
 }
+
+lossTest(
+  "a resource whose backups are of another class is not simply told to delete itself",
+  async (rig, backup) => {
+    await loseRetained(rig);
+    const key = [...rig.bucket.objects.keys()].find((key) =>
+      key.includes(backup) && key.includes("manifest")
+    )!;
+    const manifest = JSON.stringify(rig.bucket.objects.get(key)!.value);
+    rig.bucket.tamper(key, { value: JSON.parse(manifest.replaceAll('"gold"', '"silver"')) });
+    await rig.skip(DAY);
+    rig.create();
+    await rig.world.reaches("orders", "Synced", "False/AwaitingRecovery");
+    assertStringIncludes(rig.world.message("orders"), 'className "silver"');
+    assertNotMatch(rig.world.message("orders"), /delete/i);
+  },
+);
