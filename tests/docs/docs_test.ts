@@ -149,6 +149,12 @@ Deno.test("recommended changes name a field manager, because Flux removes the fi
   );
 });
 
+Deno.test("the plugin builds its hints with kubectlCommand, which keeps the user's cluster", async () => {
+  // The help's examples are for no particular cluster.
+  const files = filesIn("src/plugin", ".ts").filter((path) => !path.startsWith("src/plugin/cli/"));
+  await assertAllValid(/(?:"|: )(kubectl [a-z]+ [^"`\n]*\$\{)/g, () => false, files);
+});
+
 Deno.test("nothing calls PostgreSQL and MySQL by the name of Microsoft's product", async () => {
   await assertAllValid(/\b(SQL[\s*/]+servers?)\b/g, () => false, [...DOCUMENTS, ...SOURCES]);
 });

@@ -17,6 +17,7 @@ import { secretTexts, type StoredSecret } from "../../kube/secrets_port.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import type { Invocation } from "../invocation.ts";
 import { poll, watchedClass } from "../waiting/poll.ts";
+import { kubectlCommand } from "../terminal/shell.ts";
 import { managingTool } from "./managing_tool.ts";
 
 /** A server in the Secret, with the identity that the class reports for it. */
@@ -131,11 +132,12 @@ export async function revert(
 }
 
 async function setList(
-  { kubectl, name, ifStopped }: Invocation,
+  invocation: Invocation,
   before: StoredSecret,
   servers: string | null,
 ): Promise<StoredSecret> {
-  const check = `Check "kubectl edb server list ${name}"`;
+  const { kubectl, name, ifStopped } = invocation;
+  const check = `Check "${kubectlCommand(invocation, `edb server list ${name}`)}"`;
   ifStopped(`If the Secret has changed meanwhile, it was not overwritten. ${check}, and try again.`);
   const after = await kubectl.inNamespace(before.metadata.namespace).patchSecret(before, { servers });
   ifStopped(`The Secret was changed. ${check}.`);
@@ -160,8 +162,9 @@ export async function awaitCheck(
   const isDone = (status: ClassStatus) => hasChecked(status, secret) && isComplete(status);
   const status = await poll(invocation, { read, isDone });
   if (isDone(status)) return status;
+  const list = kubectlCommand(invocation, `edb server list ${name}`);
   throw new Error(
     `Timed out after ${formatDuration(timeoutMs)}. The operator has not checked the servers, and any ` +
-      `change stays in the Secret. Make sure that the operator runs, and check "kubectl edb server list ${name}".`,
+      `change stays in the Secret. Make sure that the operator runs, and check "${list}".`,
   );
 }

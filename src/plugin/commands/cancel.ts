@@ -6,7 +6,6 @@
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { isCommitted, isOpen, requestIdOf, type TransferKind } from "../../api/transfer.ts";
 import type { Invocation } from "../invocation.ts";
-import { howToCancelCopy } from "./copy.ts";
 import { reach } from "../waiting/follow.ts";
 import { unreadiness } from "../cluster/resource.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
@@ -31,7 +30,7 @@ export async function cancel(invocation: Invocation): Promise<void> {
   const { transfer } = before.status ?? {};
   if (isOpen(transfer)) requireUncommitted(invocation, transfer);
   if (isBeingCopied(before)) {
-    throw new Error(`${name} is a copy that is not complete. ${howToCancelCopy(invocation, name)}`);
+    throw new Error(`${name} is a copy that is not complete. To cancel it, delete its resource.`);
   }
   const annotation = annotationOf(before);
   const database = annotation === undefined ? before : await annotate(invocation, before, null);
@@ -106,7 +105,7 @@ function requireUncommitted(invocation: Invocation, transfer: Answer): void {
   const undoCommand = kubectlCommand(invocation, `edb restore ${name} --undo`);
   const undo = `To go back${isFinishing ? " afterward" : ""}, run: ${undoCommand}`;
   const next: Partial<Record<TransferKind, string>> = {
-    Copy: `To remove the copy, run: ${kubectlCommand(invocation, `delete edb ${name}`)}`,
+    Copy: "The copy stays until you delete its resource.",
     Restore: undo,
     Undo: undo,
     Move: "Restart its applications when it is ready, so that they read their Secrets again.",

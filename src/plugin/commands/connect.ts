@@ -7,12 +7,12 @@
  *
  * @module
  */
-import { escapeUnsafe, quote } from "../../util/text.ts";
+import { escapeUnsafe, quote, shellWord } from "../../util/text.ts";
 import type { Invocation } from "../invocation.ts";
 import { KubectlFailed } from "../cluster/kubectl.ts";
 import { runInForeground, spawn } from "../terminal/programs.ts";
 import { isLost, missingSecret, problemOf, usersOf } from "../cluster/resource.ts";
-import { pluginCommand } from "../terminal/shell.ts";
+import { kubectlCommand } from "../terminal/shell.ts";
 
 interface Login {
   readonly host: string;
@@ -76,17 +76,13 @@ export async function connect(invocation: Invocation): Promise<number> {
 }
 
 /** `--user` is valid, as a flag of kubectl, so only kubectl's failure suggests that it was meant for the database. */
-function mistakenUser(
-  { name, user, kubectlFlags, clientArgs }: Invocation,
-  cause: unknown,
-): Error | undefined {
-  const hasFlag = kubectlFlags.some((flag) => flag.startsWith("--user="));
-  if (!hasFlag || user !== undefined || !(cause instanceof KubectlFailed)) return undefined;
-  const args = ["connect", name, ...kubectlFlags.map((flag) => flag.replace(/^--user=/, "--db-user="))];
-  if (clientArgs.length > 0) args.push("--", ...clientArgs);
-  return new Error(`--user selects a user of the kubeconfig. Did you mean: ${pluginCommand(args)}`, {
-    cause,
-  });
+function mistakenUser(invocation: Invocation, cause: unknown): Error | undefined {
+  const { name, user, kubectlFlags } = invocation;
+  const login = kubectlFlags.findLast((flag) => flag.startsWith("--user="))?.slice("--user=".length);
+  if (login === undefined || user !== undefined || !(cause instanceof KubectlFailed)) return undefined;
+  // The client's arguments are left out, because they can hold a password or any SQL.
+  const command = kubectlCommand(invocation, `edb connect ${shellWord(name)} --db-user=${shellWord(login)}`);
+  return new Error(`--user selects a user of the kubeconfig. Did you mean: ${command}`, { cause });
 }
 
 function runPsql(login: Login, args: readonly string[]): Promise<number> {

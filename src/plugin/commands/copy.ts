@@ -37,14 +37,10 @@ export async function copy(invocation: Invocation): Promise<void> {
     restoreFrom: { database: { name }, point: (backup ?? onServer)?.name },
     ...(className && { className }),
   }));
-  ifStopped(`The operator goes on with the copy ${made}. ${howToCancelCopy(invocation, made)}`);
-  await awaitCopy(invocation, created, `Check "kubectl edb status ${made}", or delete that resource.`);
+  const advice = `Check "${kubectlCommand(invocation, `edb status ${made}`)}".`;
+  ifStopped(`The operator goes on with the copy ${made}. ${advice}`);
+  await awaitCopy(invocation, created, advice);
   print(`${made} is ready`);
-}
-
-/** Returns a sentence with the command that cancels the copy `name`. */
-export function howToCancelCopy(invocation: Invocation, name: string): string {
-  return `To cancel it, delete its resource: ${kubectlCommand(invocation, `delete edb ${name}`)}`;
 }
 
 /** Returns a new resource that copies `source` into a database like its own. */

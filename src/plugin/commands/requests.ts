@@ -7,6 +7,7 @@ import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { isOpen } from "../../api/transfer.ts";
 import type { Invocation } from "../invocation.ts";
+import { kubectlCommand } from "../terminal/shell.ts";
 import { follow } from "../waiting/follow.ts";
 import { currentCondition, isStalled, missingSecret, problemOf, usersOf } from "../cluster/resource.ts";
 
@@ -108,7 +109,8 @@ async function send(
     remaining(database) {
       const step = remaining(database, value);
       if (step === undefined || database.metadata.annotations?.[annotation] === value) return step;
-      throw new Error(`Someone else changed ${annotation}. Check "kubectl edb status ${name}".`);
+      const status = kubectlCommand(invocation, `edb status ${name}`);
+      throw new Error(`Someone else changed ${annotation}. Check "${status}".`);
     },
   });
 }

@@ -5,17 +5,19 @@
  */
 import { shellWord } from "../../util/text.ts";
 
-/** Returns a kubectl command for the cluster and namespace that the user selected. It omits flags that can hold credentials. */
+/** The flags that select a cluster and a namespace. Other flags can hold credentials. */
+const TARGET_FLAGS = ["--kubeconfig=", "--context=", "--cluster=", "--server=", "--namespace="];
+
+/**
+ * Returns a kubectl command for the cluster and namespace that the user selected. Someone may paste it a week later,
+ * so `args` must neither delete anything nor skip a confirmation.
+ */
 export function kubectlCommand({ kubectlFlags }: { kubectlFlags: readonly string[] }, args: string): string {
-  const context = ["--kubeconfig=", "--context=", "--namespace="]
-    .flatMap((name) => kubectlFlags.findLast((flag) => flag.startsWith(name)) ?? []);
-  return ["kubectl", args, ...context.map(shellWord)].join(" ");
+  const flags = TARGET_FLAGS.flatMap((name) => kubectlFlags.findLast((flag) => flag.startsWith(name)) ?? []);
+  return ["kubectl", args, ...flags.map(withoutCredentials).map(shellWord)].join(" ");
 }
 
-/** Returns the plugin's command with these arguments, with a placeholder for any token or password. */
-export function pluginCommand(args: readonly string[]): string {
-  const words = args.map((arg, index) =>
-    args[index - 1] === "--token" ? "HIDDEN" : arg.replace(/(^--token=|password=|:\/\/).*/s, "$1HIDDEN")
-  );
-  return ["kubectl edb", ...words.map(shellWord)].join(" ");
+/** A server's URL can have a password before its host, or a token in its query. */
+function withoutCredentials(flag: string): string {
+  return flag.replace(/^(--server=(?:\w+:\/\/)?)(?:[^/]*@)?([^?#]*).*/s, "$1$2");
 }

@@ -10,7 +10,6 @@ import type { TransferIntent } from "../../api/transfer_request.ts";
 import type { Invocation } from "../invocation.ts";
 import { chooseBackup } from "./chosen_backup.ts";
 import { isReadOnly, requirePostgres, unreadiness } from "../cluster/resource.ts";
-import { kubectlCommand } from "../terminal/shell.ts";
 import { choiceTable } from "../status/points.ts";
 import { DetailedError } from "../terminal/detailed_error.ts";
 
@@ -65,9 +64,9 @@ function chosenCopy(invocation: Invocation, target: ExternalDatabase, source: Ex
   const isItsCopy = isCopyOf(source, target);
   if (!isItsCopy && isCopyOf(target, source)) {
     throw new Error(
-      `${name} is a copy of ${copy}, and this would overwrite it. If you want that, restore it from a new copy of ${copy}. ` +
-        "You probably meant: " +
-        kubectlCommand(invocation, `edb restore ${copy} --from=${name}`),
+      `${name} is a copy of ${copy}, and this would overwrite ${name}. ` +
+        `To reset ${name}, make a new copy of ${copy}, and restore ${name} from the new copy. ` +
+        `Only if you want to replace the data of ${copy} instead, swap the two names.`,
     );
   }
   if (unreadiness(source) && !isReadOnly(source)) {

@@ -18,7 +18,6 @@ export function howToRetry(invocation: Invocation, request: TransferRequest): st
   }
   if (request.allowOwnerChange) words.push("--allow-owner-change");
   if (invocation.restart) words.push("--restart");
-  if (invocation.yes) words.push("--yes");
   const command = kubectlCommand(invocation, `edb ${words.map(shellWord).join(" ")}`);
   return `To try again, run: ${command}`;
 }

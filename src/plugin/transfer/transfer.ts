@@ -46,7 +46,7 @@ export interface Finished extends HistoryEntry {
 
 /** A request that was refused, failed or was canceled. */
 export class TransferFailed extends DetailedError {
-  constructor(message: string, details: readonly string[], readonly fixes: readonly SqlFix[] | undefined) {
+  constructor(message: string, details: readonly string[], readonly fixes?: readonly SqlFix[]) {
     super(message, details);
   }
 }
@@ -218,10 +218,13 @@ function failure(
   const result = phase === "Failed" ? "failed" : `was ${phase.toLowerCase()}`;
   const instead = outageOf(database) === undefined ? "" : withoutServer(invocation);
   const text = `The ${nounOf(kind)} of ${invocation.name} ${result}. ${message}${instead}`;
-  // A refusal has its own advice, but `latest` can change while the user follows that.
-  const offersRetry = phase !== "Refused" || invocation.from === LATEST_BACKUP;
-  const details = offersRetry ? [howToRetry(invocation, request)] : [];
-  return new TransferFailed(text, details, answer.phase === "Refused" ? answer.fixes : undefined);
+  if (answer.phase !== "Refused") return new TransferFailed(text, [howToRetry(invocation, request)]);
+
+  // The same command would be refused again. But `latest` can change while the user follows the refusal's advice.
+  const details = invocation.from === LATEST_BACKUP && "point" in request
+    ? [`${LATEST_BACKUP} can change, so use --from=${request.point} for this backup from now on.`]
+    : [];
+  return new TransferFailed(text, details, answer.fixes);
 }
 
 /** Throws if the status says that the database's server is down. */

@@ -196,9 +196,9 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
     {
       await using _held = await hold(from);
       const note = await interrupt(app, "kubectl edb copy db saved", showsLoadOn(from));
-      const error = await failedCancel(app, /not complete/, "kubectl edb cancel saved");
-      assertEquals(advised(error), advised(note));
-      await succeeds(rig.shell(advised(note)));
+      await succeeds(rig.shell(/"(kubectl .*)"/.exec(note)![1]!));
+      await failedCancel(app, /not complete.*delete its resource/, "kubectl edb cancel saved");
+      await succeeds(app.shell("kubectl delete edb saved"));
     }
     assertEquals([await app.ns.get("saved"), await leftovers(from)], [undefined, before]);
   });

@@ -176,6 +176,7 @@ Deno.test("kubectl edb", async (t) => {
     fails(await edb("copy shop"), /PostgreSQL/);
     fails(await edb("connect orders --db-user=nobody"), /nobody/);
     fails(await edb("connect orders --user reports"), /edb connect orders --db-user=reports$/m);
+    fails(await edb("connect orders --user reports -- -phunter2"), /edb connect orders --db-user=reports$/m);
   });
 
   await t.step(

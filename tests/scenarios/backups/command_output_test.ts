@@ -2,6 +2,7 @@
 import { assertEquals, assertMatch, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { complete } from "../../../src/plugin/cli/completion.ts";
 import { backup } from "../../../src/plugin/commands/backup.ts";
+import { cancel } from "../../../src/plugin/commands/cancel.ts";
 import { copy } from "../../../src/plugin/commands/copy.ts";
 import { move } from "../../../src/plugin/commands/move.ts";
 import { recover } from "../../../src/plugin/commands/recover.ts";
@@ -103,6 +104,25 @@ lossTest(
     assertEquals(output.match(/kubectl edb cancel.*/g), ["kubectl edb cancel orders --namespace=default"]);
   },
 );
+
+backupTest("an unfinished copy prints no command that would delete the finished copy", {}, async (rig) => {
+  await rig.backedUp();
+  rig.jobs.fate = () => ["succeeds", HOUR];
+  const interrupted = {
+    copy(invocation: Invocation) {
+      invocation.clock.setTimeout(() => invocation.screen.printPartingNotes(), MINUTE);
+      return copy(invocation);
+    },
+  };
+  const lines: string[] = [];
+  const timeout = await assertRejects(
+    () => runPlugin(rig.world, interrupted.copy, "orders saved --timeout=2m --context=west", lines),
+    Error,
+  );
+  const refusal = await assertRejects(() => runPlugin(rig.world, cancel, "saved"), Error, "not complete");
+  const commands = [...lines, timeout.message, refusal.message].join("\n").match(/kubectl [^"\n]*/g);
+  assertEquals(commands, Array(2).fill("kubectl edb status saved --context=west"));
+});
 
 backupTest("the shell completes verbs, flags, resources and restore points", {}, async (rig) => {
   const points = ["backup/latest", `backup/${await rig.backedUp()}`];

@@ -1,11 +1,12 @@
 /** A request that changed no data causes no backup, and its second try loads the same one. @module */
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertNotMatch, assertRejects } from "@std/assert";
 import { cancel } from "../../../src/plugin/commands/cancel.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { DetailedError } from "../../../src/plugin/terminal/detailed_error.ts";
 import { HOUR } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
+import { rejected } from "../../support/transfers/storage.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 /** Runs the printed command after the next scheduled backup, and returns the ID of the backup that it loaded. */
@@ -30,14 +31,55 @@ backupTest("a canceled restore causes no backup, and cancel prints how to repeat
 backupTest("a failed restore causes no backup, and prints how to repeat it", {}, async (rig) => {
   const id = await rig.backedUp();
   rig.jobs.fate = (kind) => [kind === "Restore" ? "fails" : "succeeds", 0];
-  const flags = "--allow-owner-change --restart --yes --namespace=default";
+  const flags = "--allow-owner-change --restart --namespace=default";
   const { details: [line] } = await assertRejects(
-    () => runPlugin(rig.world, restore, `orders --from=backup/latest ${flags}`),
+    () => runPlugin(rig.world, restore, `orders --from=backup/latest --yes ${flags}`),
     DetailedError,
   );
   assertEquals(line!.slice(-flags.length), flags);
   assertEquals(await retryTomorrow(rig, line!), id);
 });
+
+backupTest(
+  "the command to try again asks first, and keeps the cluster but no credential",
+  {},
+  async (rig) => {
+    const id = await rig.backedUp();
+    rig.jobs.fate = (kind) => [kind === "Restore" ? "fails" : "succeeds", 0];
+    const printedFlags = {
+      "-y --kubeconfig file --context=west --token hunter2": "--kubeconfig=file --context=west",
+      "--yes=true --cluster east --cluster west --token=hunter2": "--cluster=west",
+      "--yes -s https://west:6443/k8s --client-key=key.pem": "--server=https://west:6443/k8s",
+      "--yes -s=https://admin:hunter@2@west?token=hunter2": "--server=https://west",
+      "--yes --server admin:hunter2@west --context=admin@west": "'--context=admin@west' --server=west",
+    };
+    for (const [given, printed] of Object.entries(printedFlags)) {
+      const { details: [line] } = await assertRejects(
+        () => runPlugin(rig.world, restore, `orders --from=backup/latest ${given}`),
+        DetailedError,
+      );
+      assertEquals(/kubectl .*/.exec(line!)![0], `kubectl edb restore orders --from=backup/${id} ${printed}`);
+    }
+  },
+);
+
+backupTest(
+  "a refused restore names its backup, but offers no command that must fail again",
+  {},
+  async (rig) => {
+    const id = await rig.backedUp();
+    rig.transfers.errors.set("check", rejected("Row-level security limits the owners of these objects."));
+    const { message, details } = await assertRejects(
+      () => runPlugin(rig.world, restore, "orders --from=backup/latest --yes"),
+      DetailedError,
+      "was refused",
+    );
+    const output = [message, ...details].join("\n");
+    assertNotMatch(output, /try again|kubectl/);
+    rig.transfers.errors.clear();
+    assertEquals(await retryTomorrow(rig, `kubectl edb restore orders ${/--from=\S+/.exec(output)![0]}`), id);
+  },
+);
 
 for (const kind of ["Restore", "Move"] as const) {
   backupTest(`a committed ${kind} gets its backup, even if failed requests follow it`, {}, async (rig) => {

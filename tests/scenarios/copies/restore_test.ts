@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { TransferRequest } from "../../../src/api/transfer_request.ts";
@@ -127,20 +127,19 @@ restoreTest("the command prints what will differ, and a refused check starts not
 });
 
 restoreTest(
-  "swapped arguments are refused with the command that was probably meant",
+  "restoring a copy from its source is refused, with no command that would overwrite the source",
   async ({ world, swaps, data }) => {
     const { message } = await assertRejects(
       () => runPlugin(world, restore, "copy --from=source --yes -n default"),
       Error,
     );
     assertEquals(swaps(), 0);
-    assertStringIncludes(message, "--namespace=default");
-    await runPlugin(
-      world,
-      restore,
-      `${/kubectl edb restore (.*)/.exec(message)![1]!.replaceAll("'", "")} --yes`,
-    );
-    assertEquals(data(), ["copy", "original"]);
+    assertNotMatch(message, /kubectl|--from/);
+
+    // The message advises this way to reset the copy.
+    await provision(world, "fresh", FROM_SOURCE);
+    await runPlugin(world, restore, "copy --from=fresh --yes");
+    assertEquals([swaps(), data()], [1, ["original"]]);
   },
 );
 
