@@ -44,15 +44,11 @@ export async function isUnambiguous(run: OperationRun, database: Database): Prom
  * namespace's grant, so it reveals nothing about the database or its owner.
  */
 export function accessRefused(run: OperationRun, target: string): OperationError {
-  const { namespace, uid } = run.ctx.object.metadata;
-  const { name } = run.env.view(uid).class;
-  const refused = `Access to database ${quote(target)} is not authorized. ` +
-    "Check that no other resource owns the database, and ask an administrator to grant";
-  if (isListed(run, target)) {
-    return new OperationError("taken", `${refused} its full ID in the class's spec.adoption`);
-  }
-  // An administrator pastes this into a shell, and a tenant chose `target`.
-  const isPlain = /^\w[\w/%.:-]*$/.test(target);
-  const command = isPlain ? `: kubectl edb import ${name} ${target} --namespace=${namespace};` : "";
-  return new OperationError("taken", `${refused} access in the class's spec.adoption${command}`);
+  const missing = isListed(run, target) ? "its full ID" : "access";
+  return new OperationError(
+    "taken",
+    `Access to database ${quote(target)} is not authorized. Check that no resource in any cluster owns ` +
+      "the database, because a takeover can end that resource's passwords. Then ask an administrator to grant " +
+      `${missing} in the class's spec.adoption, as described in docs/tasks/administrator/import.md`,
+  );
 }

@@ -203,7 +203,7 @@ export class ClassRuntime {
       ...accountState(this.account),
       ...defaults,
       specError: this.#problem,
-      terminating: this.deletedAt && this.name,
+      terminating: this.deletedAt !== undefined,
       clamped: this.#check.clamped,
       credentials: this.#secret?.problem,
       observedSecret: this.#observedSecret(),

@@ -29,8 +29,8 @@ export interface ClassState {
   readonly specError?: string | undefined;
   /** Describes the out-of-range values that were replaced by the nearest limit. */
   readonly clamped?: string | undefined;
-  /** The name of the class, if it is being deleted. */
-  readonly terminating?: string | undefined;
+  /** Whether the class is being deleted. */
+  readonly terminating?: boolean;
   readonly isDefault?: boolean;
   /** The last value of the reconcile annotation that this process has answered. */
   readonly handledReconcile?: string | undefined;
@@ -87,10 +87,9 @@ function ready(state: ClassState): ConditionFields {
   const condition = provider.status === "True" && state.bucket
     ? { ...provider, ...blockedCreates(state.bucket) }
     : provider;
-  if (state.terminating === undefined) return condition;
-  const note = "The class is being deleted, and takes no new databases. To keep it, run " +
-    `kubectl patch edbclass ${state.terminating} --type=merge -p '{"metadata":{"finalizers":null}}' ` +
-    "and apply the class again. Its databases keep running.";
+  if (!state.terminating) return condition;
+  const note = "The class is being deleted, and takes no new databases. Its databases keep running. " +
+    "To keep the class, follow docs/tasks/administrator/reclaim-databases.md#a-class-was-deleted.";
   return condition.status === "False"
     ? { ...condition, message: `${sentence(condition.message)} ${note}` }
     : { ...condition, status: "False", reason: "Terminating", message: note };

@@ -9,7 +9,7 @@ import type { Kube } from "../support/kube.ts";
 import { CLASSES, classManifest, classReaches, Namespace, request, until } from "../support/namespace.ts";
 import { manifest, messageOf } from "../support/operator.ts";
 import { concurrently } from "../support/steps.ts";
-import { client } from "./support.ts";
+import { client, documentedCommands, shell } from "./support.ts";
 
 const SPEC = { className: "postgres", version: "16" };
 
@@ -136,8 +136,9 @@ export async function undeleteScenarios(t: Deno.TestContext, kube: Kube): Promis
       await shared.reaches("late", "Synced", "False/ClassMissing");
 
       const { body } = await request(kube, "GET", `${CLASSES}/doomed`);
-      const [, command] = /kubectl (.*)'/.exec(messageOf(body as ExternalDatabase, "Ready"))!;
-      await admin.ok(command!.replace("'", ""));
+      const [page] = /docs\S+\.md/.exec(messageOf(body as ExternalDatabase, "Ready"))!;
+      const command = documentedCommands(page).find((each) => each.includes("finalizers"))!;
+      await shell(kube, command.replace("postgres", "doomed"));
       await addClass("doomed");
       await shared.ready("late");
       await assertHasData(shared, "stays");

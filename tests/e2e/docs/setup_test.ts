@@ -176,15 +176,15 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     const granted = await ns.kubectl(`get edbclass ${engine} -o jsonpath={.spec.adoption[*].providerIds[*]}`);
     assertEquals(granted, "legacy second");
   });
-  await step("each refusal of an import prints its fix", async () => {
+  await step("each refusal of an import leads to its fix", async () => {
     await handmake("db_old");
     await handmake("my_app");
     await apply("old", { databaseName: "db_old" });
     assertStringIncludes(await refusal("old", "Conflict"), "spec.providerId");
     for (const [name, providerId] of [["old", "db_old"], ["app", "my_app"]] as const) {
       await apply(name, { providerId, databaseName: providerId });
-      const refused = await ns.waitFor(name, (each) => messageOf(each, "Synced").includes("kubectl"));
-      await run(/kubectl .*/.exec(messageOf(refused, "Synced"))![0]);
+      await ns.waitFor(name, (each) => messageOf(each, "Synced").includes("is not authorized"));
+      await run(`kubectl edb import ${engine} ${providerId}`);
       // The MySQL operator's own grant covers the prefix db_.
       if (isPostgres || name === "app") {
         await pasteSql(fixIn(await refusal(name, "CreateFailed")).join("; "), providerId);

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { CLASS_FINALIZER, FINALIZER, PINNED_CLASS } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { sleep } from "../../../src/util/wait.ts";
@@ -96,6 +96,8 @@ test("a terminating class is not Ready, and undoes a deletion but creates nothin
   classes.delete("gold");
   await world.run(MINUTE);
   assertEquals(classes.condition("gold", "Ready"), "False/Terminating");
+  // Removing the finalizer loses the class's settings, unless the guide's first step has saved them.
+  assertNotMatch(JSON.stringify(classes.get("gold")!.status), /kubectl/);
   world.cluster.create("default", "undone", IN_GOLD);
   world.cluster.create(
     "default",

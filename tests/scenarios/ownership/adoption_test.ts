@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { assertQuiet, databaseOf, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
@@ -34,6 +34,15 @@ Deno.test("taking a retained database by its ID takes one tag write and emits on
     world.cluster.delete("default", "orders"); // The database has kept its policy.
     await world.gone("orders");
     assertEquals(world.cloud.get(id)?.tags[TAG.retained], uid);
+  }));
+
+Deno.test("a refused adoption warns of the takeover, and prints no command for it", () =>
+  withOperator({}, async (world) => {
+    const { id } = world.cloud.insert({ tags: { [TAG.cluster]: "production" } });
+    world.cluster.create("default", "orders", { providerId: id });
+    await world.reaches("orders", "Synced", "False/Conflict");
+    assertNotMatch(world.message("orders"), /kubectl/);
+    assertMatch(world.message("orders"), /passwords.*import\.md/);
   }));
 
 Deno.test("a missing adopted database is reported and never recreated", () =>
