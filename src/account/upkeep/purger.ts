@@ -86,7 +86,7 @@ interface Purge {
 
 /** The reasons to keep a due database that get a Warning with a fixed text. */
 const OBSTACLES: Partial<Record<KeepReason, string>> = {
-  clone: "It is a clone of a deleted database. Drop it by hand, or adopt it.",
+  clone: "It is a clone of a deleted database. Adopt it or, if nobody needs it, drop it by hand.",
   retained: "It is tagged as retained. Adopt it to unlock it.",
   returned: "A recovery has replaced it, and it has the only copy of the writes since its last backup.",
   successorDamaged:

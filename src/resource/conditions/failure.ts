@@ -142,7 +142,7 @@ const HINTS: Readonly<Record<string, string>> = {
   DeletionProtected:
     "Set spec.deletionProtection to false, disable protection at the provider, or set spec.deletionPolicy to Retain.",
   SnapshotFailed:
-    "The database was not deleted. Wait for the retry, or set spec.deletionPolicy to Delete or Retain.",
+    "The database was not deleted. Wait for the retry, or set spec.deletionPolicy to Retain or Delete.",
   SnapshotExists:
     "The database was not deleted. To keep it, set spec.deletionPolicy to Retain. Otherwise, remove the existing snapshot if nobody needs it, or set the policy to Delete.",
 };

@@ -24,11 +24,12 @@ export interface ReasonMeaning {
   readonly operator: string;
   /** What the user should do. */
   readonly user: string;
-  /** Example commands for a resource named `orders`. */
+  /** Example commands for a resource named `orders`. They can be pasted into any cluster, so none guesses a value or lifts a safeguard. */
   readonly commands?: readonly string[];
 }
 
-const PATCH = `kubectl patch edb orders ${OWN_FIELD_MANAGER} --type=merge -p`;
+const RETAIN =
+  `kubectl patch edb orders ${OWN_FIELD_MANAGER} --type=merge -p '{"spec":{"deletionPolicy":"Retain"}}'`;
 const RECONCILE =
   `kubectl annotate edb orders ${OWN_FIELD_MANAGER} --overwrite db.my.domain/reconcile="$(date +%s)"`;
 const ABANDON =
@@ -76,7 +77,6 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means: "`spec.paused` is true, so the operator does not create, update or delete the database.",
     operator: "Keeps polling so that `Ready` stays accurate.",
     user: "Set `spec.paused` to false to resume.",
-    commands: [`${PATCH} '{"spec":{"paused":false}}'`],
   },
   ExternalMissing: {
     actionBy: "user",
@@ -93,10 +93,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "Many databases of the class disappeared at once. The usual cause is a server that was restored from an old backup, or credentials for the wrong cloud account or region.",
     operator: "Does not recreate the missing databases or remove their resources' finalizers.",
     user:
-      "Ask an administrator to check the class's servers, or its cloud account and region. If the databases no longer exist, set the `db.my.domain/confirm-absence` annotation on each resource.",
-    commands: [
-      `kubectl annotate edb orders ${OWN_FIELD_MANAGER} --overwrite db.my.domain/confirm-absence="$(date +%s)"`,
-    ],
+      "Ask an administrator to check the class's servers, or its cloud account and region. If the databases no longer exist, set the `db.my.domain/confirm-absence` annotation to a new value on each resource.",
   },
   Throttled: {
     actionBy: "operator",
@@ -232,7 +229,6 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means: "The database has run out of storage and may refuse writes and connections.",
     operator: "Keeps polling and still applies changes to the spec.",
     user: "Set `spec.sizeGb` above `status.observed.sizeGb`.",
-    commands: [`${PATCH} '{"spec":{"sizeGb":40}}'`],
   },
   ServerReadOnly: {
     actionBy: "user",
@@ -265,18 +261,15 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Does not delete the database while `spec.deletionProtection` is true. If protection is enabled only at the provider, retries the delete with backoff.",
     user:
-      "Disable the protection or retain the database. You can edit the spec while the resource is terminating.",
-    commands: [
-      `${PATCH} '{"spec":{"deletionProtection":false}}'`,
-      `${PATCH} '{"spec":{"deletionPolicy":"Retain"}}'`,
-    ],
+      "To keep the database, set `spec.deletionPolicy` to `Retain`. Only if nobody needs its data, disable the protection. You can edit the spec while the resource is terminating.",
+    commands: [RETAIN],
   },
   SnapshotFailed: {
     actionBy: "user",
     means: "The final snapshot failed, so the database was not deleted.",
     operator: "Retries with backoff, and never deletes the database without the snapshot.",
     user: "Fix the cause at the provider, or choose another deletion policy.",
-    commands: [`${PATCH} '{"spec":{"deletionPolicy":"Retain"}}'`],
+    commands: [RETAIN],
   },
   ImmutableFieldChanged: {
     actionBy: "user",
@@ -300,7 +293,6 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator: "Reports the differences and leaves them in place.",
     user:
       "Edit the spec to match the database, or allow repairs with `driftPolicy: Repair` and `managementPolicy: Full`. If a class parameter differs, ask an administrator.",
-    commands: [`${PATCH} '{"spec":{"driftPolicy":"Repair"}}'`],
   },
   Conflict: {
     actionBy: "user",
@@ -369,7 +361,6 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "Leaves the Secret unchanged and checks it again within 20 seconds. Undoes another writer's changes at intervals that grow to 5 minutes.",
     user:
       "Choose another name in `spec.connectionSecretRef.name` or the user's `secretRef.name`, or delete an unrelated Secret so that the operator can create it. If you are renaming the resource that owns the Secret, follow the guide that the message names, and set that resource's `deletionPolicy` to `Retain` before you delete it. If another controller provides the password, let it write its own Secret, and name that in `passwordSecretRef`.",
-    commands: [`${PATCH} '{"spec":{"connectionSecretRef":{"name":"orders-login"}}}'`],
   },
   PasswordUnavailable: {
     actionBy: "user",
@@ -412,7 +403,6 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "The database uses more storage than `spec.sizeGb`. The quota is not enforced, so the database keeps working.",
     operator: "Sets this condition and emits one Event.",
     user: "Increase `spec.sizeGb` or remove data.",
-    commands: [`${PATCH} '{"spec":{"sizeGb":40}}'`],
   },
   BackedUp: {
     actionBy: "nobody",

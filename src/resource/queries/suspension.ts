@@ -172,7 +172,7 @@ function unsupportedSpec(ctx: Context): ConditionValue | undefined {
   // A class's default does not suspend existing databases, and a changed engine is reported as drift.
   const policy = isNew(object) ? policiesOf(object).deletion : spec.deletionPolicy;
   if (policy === "Snapshot" && !snapshots) {
-    return refuse("Deletion policy Snapshot", "Set spec.deletionPolicy to Delete or Retain");
+    return refuse("Deletion policy Snapshot", "Set spec.deletionPolicy to Retain or Delete");
   }
   return undefined;
 }

@@ -258,11 +258,11 @@ function protection(ctx: Context): ConditionValue {
   return specOf(ctx.object).deletionProtection === true
     ? no(
       "DeletionProtected",
-      `${problem} spec.deletionProtection is true. Set it to false, or set spec.deletionPolicy to Retain.`,
+      `${problem} spec.deletionProtection is true. To keep the database, set spec.deletionPolicy to Retain. To delete it, set the protection to false.`,
     )
     : no(
       "InvalidSpec",
-      `${problem} the provider does not support final snapshots. Set spec.deletionPolicy to Delete or Retain.`,
+      `${problem} the provider does not support final snapshots. Set spec.deletionPolicy to Retain or Delete.`,
     );
 }
 

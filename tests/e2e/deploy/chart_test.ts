@@ -156,6 +156,18 @@ Deno.test("the chart installs the alerts and the Grafana dashboard unchanged", (
   assertEquals(JSON.parse(data[`${NAME}.json`]), JSON.parse(read(`${CHART}/files/dashboard.json`)));
 });
 
+Deno.test("the notes link to the steps for uninstalling, and advise no deletion", async () => {
+  const [, notes] = (await succeeds(helm(["install", NAME, CHART, "--dry-run=client"]))).split("\nNOTES:");
+  assertStringIncludes(notes!, "install.md#uninstall");
+  assertNotMatch(notes!, /\bdelete\b/i);
+});
+
+Deno.test("the alert for orphans advises their manifests, and no alert advises a deletion", () => {
+  const alerts = JSON.stringify(findKind(everything, "PrometheusRule").spec);
+  assertStringIncludes(alerts, "Apply its manifest again");
+  assertNotMatch(alerts, /\b(delete|drop)\b/i);
+});
+
 Deno.test("the memory limit sets the V8 flags and the threshold of the memory alert", async () => {
   const limits = [
     { value: "resources=null", mebibytes: 512, savesMemory: true },

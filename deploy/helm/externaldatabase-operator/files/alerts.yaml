@@ -202,8 +202,8 @@ groups:
         annotations:
           summary: "{{ $value }} databases of class {{ $labels.database_class }} have no resource"
           description: >-
-            A finalizer was removed manually, or a namespace was not restored from backup. Find the databases in the log or at
-            /api/orphans. Adopt them with spec.providerId or delete them at the provider.
+            A finalizer was removed manually, or a namespace was not restored from backup. Find each database in the log or at
+            /api/orphans. Apply its manifest again, or adopt it with spec.providerId.
       - alert: ExternalDatabasePurgeBlocked
         expr: externaldatabase_blocked_purges > 0
         for: 30m

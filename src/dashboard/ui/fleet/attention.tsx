@@ -121,7 +121,7 @@ function resourceGroup({ level, reason, total, items }: ProblemGroup): Group {
 }
 
 function orphanGroup({ total, items }: Excerpt<OrphanRow>): Group {
-  const advice = "Delete it at the provider, or adopt it with spec.providerId.";
+  const advice = "Apply its manifest again, or adopt the database with spec.providerId.";
   return {
     level: HEALTH.warning,
     reason: "Orphans",

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { Fragment, h } from "preact";
 import { renderToString } from "preact-render-to-string";
 import { App } from "../../../../src/dashboard/ui/app.tsx";
@@ -241,11 +241,20 @@ Deno.test("never inserts a shell-unsafe name into a command", () => {
     commandsFor(meaning, { namespace: "a", name: "b" }),
     ['kubectl -n a annotate edb b --field-manager=edb db.my.domain/abandon="$(kubectl -n a get edb b -o jsonpath={.metadata.uid})"'],
   );
-  const [rename] = commandsFor(REASON_MEANINGS.SecretConflict, { namespace: "a", name: "ledger" });
-  assertStringIncludes(rename!, "ledger-login");
   for (const name of ["$(reboot)", "a b", "-o", "A", ""]) {
     assertEquals(commandsFor(meaning, { namespace: "a", name }), meaning.commands);
   }
+});
+
+Deno.test("no command guesses a value or lifts a safeguard", () => {
+  const harmless = /^kubectl edit |\/(reconcile|abandon)=|'{"spec":{"deletionPolicy":"Retain"}}'$/;
+  const commands = Object.values(REASON_MEANINGS).flatMap((meaning) => commandsFor(meaning));
+  assertEquals(commands.filter((command) => !harmless.test(command)), []);
+});
+
+Deno.test("the first advice for an orphan is to apply its manifest", async () => {
+  fleet();
+  assertMatch(await show("/"), /is gone\. Apply its manifest again/);
 });
 
 Deno.test("a command keeps a namespace and a name that contain the example's words", () => {
