@@ -36,7 +36,7 @@ Deno.test("the CloudNativePG guide keeps the Cluster's replication and metrics w
     env: { ...shellEnv(dirname(kube.kubectlBin)), KUBECONFIG: kube.kubeconfig },
   };
   const follow = async (heading: string) => runDocument(GUIDE, await readSection(GUIDE, heading), shell);
-  const psql = (uri: string, text = "SELECT") => run("psql", ["-XwAtc", text, uri]);
+  const psql = (uri: string, text = "SELECT") => run("psql", ["-XqwAtc", text, uri]);
   const urlOf = (user: string, database: string) => server.urlOf({ user, password: "generated", database });
   const ns = new Namespace(kube, "default");
   const tenantIn = async (database: string) => {
