@@ -143,9 +143,8 @@ export async function excessProblem(
   let fix = `Ask an administrator to follow ${REPAIR_GUIDE}#a-user-has-too-many-privileges.`;
   if (revocable) fix = `Connect as the main user to run: ${asciiSql(revoke)};`;
   else if (rights === "CREATE ON SCHEMA public") {
-    fix = `Only the owner and roles with their own grant keep that. ${
-      askToRun(keep + revoke, `in database ${database}`)
-    }`;
+    fix = "The SQL takes that privilege from every role but the owner, unless it has its own grant. " +
+      askToRun(keep + revoke, `in database ${database}`);
   }
   const affected = printable(oldLogins.filter((name) => name !== owner).join(", "), 150);
   const warning = affected && `First grant that to those of these logins that need it: ${affected}. `;

@@ -145,9 +145,8 @@ export function membership(
 
 function shareTables(guests: readonly Holder[], owner: string): Remedy {
   const { SCHEMAS, TABLES, SEQUENCES } = RIGHTS.ReadWrite;
-  const tables = `pg_class WHERE relowner IN ${
-    among(guests)
-  } AND relkind IN ('r', 'p', 'S') AND relpersistence <> 't'`;
+  const tables = `pg_class WHERE relowner IN ${among(guests)}
+    AND relkind IN ('r', 'p', 'S') AND relpersistence <> 't'`;
   const toOwner = literal(` TO ${owner}`);
   return {
     sentences: [

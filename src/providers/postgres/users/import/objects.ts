@@ -78,7 +78,8 @@ const NAMES_OTHER_SCHEMA = `EXISTS (SELECT FROM pg_namespace WHERE nspname !~ '^
 
 /**
  * Selects the routines with which a pooler looks up a user's password. Unless `pg_temp` comes last in a `search_path`,
- * a temporary view can take the place of a system catalog. A closed schema with tables would go to the tenant.
+ * a temporary view can take the place of a system catalog.
+ * If the lookup's schema has tables, the handover would give that schema to the tenant, who could then call the lookup.
  */
 const LOOKUPS = `SELECT oid, proconfig @> '{"search_path=pg_catalog, pg_temp"}' AND NOT ${NAMES_OTHER_SCHEMA}
     AND (pronamespace::regnamespace::text = 'public' OR pronamespace IN (TABLE tools)) AS is_safe
