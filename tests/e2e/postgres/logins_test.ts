@@ -252,7 +252,7 @@ test("the REVOKE for an excess grant takes nothing from the main user", async (f
       [main.sql, `CREATE TABLE "a'b" (n int); GRANT TRUNCATE, UPDATE (n) ON "a'b" TO PUBLIC`],
       [main.sql, "ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO PUBLIC"],
       [admin, "DROP SCHEMA public CASCADE; CREATE SCHEMA public; GRANT ALL ON SCHEMA public TO PUBLIC"],
-      [admin, "CREATE TABLE t (n int); GRANT INSERT ON t TO PUBLIC", "public.events"],
+      [admin, "CREATE TABLE t (n int); GRANT ALL ON t TO PUBLIC", "public.events"],
       [admin, "ALTER DEFAULT PRIVILEGES GRANT ALL ON SEQUENCES TO PUBLIC", "DEFAULT"],
     ] as const
   ) {
@@ -262,7 +262,7 @@ test("the REVOKE for an excess grant takes nothing from the main user", async (f
     const owner = { database: main.database, user: database.access!.username };
     const names = cure === "DEFAULT"
       ? { uploader: "admin", INSERT: "UPDATE", TABLES: "SEQUENCES" }
-      : { events: "t" };
+      : { events: "t", INSERT: "ALL" };
     if (cure !== undefined) await pasteCure(server, message, owner, cure, names);
     else if (run === admin) await pasteAdvice(server, message, { database: main.database });
     else await run(fixIn(message).join("; "));

@@ -99,7 +99,7 @@ export async function settingNotices(
   );
   return row!.refused.map((n) => changes[n]!).map((change) =>
     `The operator may not carry over the setting ${printable(change.name)}. ` +
-    askToRun(asciiSql(advice(found, change)), "after the restore")
+    askToRun(printable(asciiSql(advice(found, change)), 1_024), "after the restore")
   ).concat(tooLong);
 }
 
