@@ -57,7 +57,7 @@ export interface BackupSettings {
   readonly verifyMaxBytes: number;
 }
 
-/** Messages link here instead of advising a removal, because in a rehearsal the backups are production's. */
+/** Says when to remove backups. No message advises that, because a cluster that rehearses a recovery reads production's bucket. */
 export const UNCLAIMED_GUIDE = "docs/reference/backups.md#unclaimed-backups";
 
 /** The steps for a load that changes the owners of views or routines that row-level security limits. */

@@ -133,20 +133,19 @@ export function inUse(name: string, login: string): ProviderError {
 /** A login that the operator did not create and that can write to a database. */
 export interface Writer {
   readonly login: string;
-  /** The SQL that ends that. Null if it would name an object in the database, or affect other databases. */
+  /** The SQL that ends the login's access. Null if it would name an object in the database, or affect other databases. */
   readonly fix: string | null;
 }
 
 /** Throws `rejected` if a locked database has writers, whether or not they are connected. */
 export function checkNoWriters(name: string, writers: readonly Writer[]): void {
   if (writers.length === 0) return;
+  const login = printable(writers[0]!.login, 100);
   const fixes = [...new Set(writers.flatMap(({ fix }) => fix === null ? [] : printable(fix)))];
   const release = fixes.length === 0
     ? `To release the purge, ask an administrator to follow ${REPAIR_GUIDE}#a-login-holds-off-a-purge.`
     : askToRun(fixes.slice(0, 3).join("; "), "to end these roles' access, and let the purge drop the data");
-  const text = `is not purged, because ${
-    printable(writers[0]!.login, 100)
-  } can write to it. Adopt the database to keep it. ${release}`;
+  const text = `is not purged, because ${login} can write to it. Adopt the database to keep it. ${release}`;
   throw refusal(name, "rejected", "Writable", text);
 }
 

@@ -292,7 +292,7 @@ for (const major of TRANSFER_MAJORS) {
         "",
       );
       const message = await db.advice();
-      // The handover starts with the schemas, and so waits for this transaction after it has selected its statements.
+      // Without its lock, the handover would read the old names, wait for `blocker`, and use them after the renames.
       await using tenant = await hold(
         server,
         { database: "renamed" },

@@ -116,8 +116,9 @@ function describe(facts: Facts, origin: RowOrigin): Database {
 /** An undelete or a move puts the import's own name into service again, so no statement may have it. */
 function dropAdviceOf(facts: Facts): string {
   const hasLeft = !facts.exists && facts.record?.transfers?.move?.switchedAt !== undefined;
+  if (!hasLeft) return DROP_BY_HAND;
   const drops = allSiblings(facts).map(({ name }) => `DROP DATABASE ${identifier(name)}`);
-  return hasLeft && drops.length > 0
+  return drops.length > 0
     ? askToRun(drops.join("; "), "on its server, to discard it for good")
     : DROP_BY_HAND;
 }

@@ -82,7 +82,7 @@ export function conflictOf(standing: Standing, row: CatalogRow): string | undefi
     case "otherOwner":
       return otherOwner(row, expectedOwner(row));
     case "recordOutdated":
-      // With the database's name, the statement cannot reach a table that a tenant has given the same name.
+      // A tenant can create its own `externaldatabase.records`. The three-part name fails in any other database.
       return `The operator's record of database ${database} is older than the database's data or its owner. ` +
         `Ask an administrator to restore a later backup of the database ${row.store}. If there is none, set ` +
         "the class parameter rebuildRecords, and discard the record. " +

@@ -128,15 +128,15 @@ export function storeProblem(row: SetupRow): string | undefined {
 export function templateProblem({ template_guest: guest }: SetupRow, template = ""): string | undefined {
   const name = /^[a-z_][a-z0-9_]*$/.test(template) ? template : identifier(template);
   if (!guest) return undefined;
-  const fix = guest === "PUBLIC" ? revoke(name, guest, closeTemplate(name)) : revoke(name, guest);
+  const fix = guest === "PUBLIC" ? askToKeepOut(guest, closeTemplate(name)) : revoke(name, guest);
   return `Tenants can connect to the template ${name}. ${fix}`;
 }
 
-const revoke = (
-  database: string,
-  role: string,
-  sql = `REVOKE CONNECT ON DATABASE ${database} FROM ${role}`,
-) => `The SQL keeps out every login that connects to it only as ${role}. ${askToRun(sql)}`;
+const revoke = (database: string, role: string) =>
+  askToKeepOut(role, `REVOKE CONNECT ON DATABASE ${database} FROM ${role}`);
+
+const askToKeepOut = (role: string, sql: string) =>
+  `The SQL keeps out every login that connects to it only as ${role}. ${askToRun(sql)}`;
 
 /** SQLSTATEs that mean that another replica took the same step at the same time. */
 const LOST_RACE = ["42P04", "23505", "XX000"];

@@ -284,7 +284,8 @@ export function installAdvice(
   };
   wanted.forEach(add);
 
-  // A tenant can choose any other schema's name. To change an extension's schema, one may have to drop it.
+  // Print no SQL for a schema that a tenant has named, or for an extension that the target has in another schema.
+  // Such an extension may have to be dropped first, together with the columns that use it.
   if (ordered.some(({ name, schema }) => !["public", "pg_catalog"].includes(schema) || inTarget(name))) {
     const places = listed(ordered.map(({ name, schema }) => `${name} in schema ${identifier(schema)}`));
     return `${cause} The source has ${places}. Ask an administrator to follow ${SCHEMA_GUIDE} (${where}).`;

@@ -81,6 +81,7 @@ export async function checkRowSecurity(
   const findings = (await inner.query<Findings>(FINDINGS))[0]!;
   const { others, extensions, forced, suspended } = findings;
   if (others.length > 0) {
+    const tables = listed(others);
     const [owner, guide] = extensions.length > 0
       ? [
         `the extension ${listed(extensions)}`,
@@ -88,9 +89,7 @@ export async function checkRowSecurity(
       ]
       : ["another role", UNREADABLE_GUIDE];
     throw cannotCopy(
-      `Row-level security hides rows of ${
-        listed(others)
-      } from the source's owner, because ${owner} owns that. ` +
+      `Row-level security hides rows of ${tables} from the source's owner, because ${owner} owns that. ` +
         `Ask an administrator to follow ${guide}.`,
     );
   }

@@ -57,7 +57,8 @@ async function roleFixes({ session }: Step, source: Blueprint) {
     );
   }
   const missing = grantees.filter((role) => !existing.some(({ name }) => name === role));
-  // After the move, these names are in service. A single statement then fails as a whole, because the owner has a database.
+  // The move creates live roles with these names. One statement names them all, so that a late paste drops none:
+  // PostgreSQL refuses to drop the role that owns the moved database.
   const drop = asciiSql(`DROP ROLE ${namesakes.map(({ name }) => identifier(name)).join(", ")}`);
   return [
     ...namesakes.length > 0 ? [{ effect: DROPS, sql: drop }] : [],

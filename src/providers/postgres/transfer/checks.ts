@@ -136,11 +136,10 @@ export function requireFillable(found: CatalogEntry, source: Description): void 
   const replaced = replacedOf(found);
   if (!found.exists || replaced.length < MAX_REPLACED) return;
   // Any of them can hold the only copy of some rows, so a person must choose.
+  const choices = replaced.map(describeReplaced).join(", ");
   const { [TAG.crName]: name, [TAG.namespace]: namespace } = found.database.tags;
   throw cannotRestore(
-    `No more than ${MAX_REPLACED} replaced databases can be kept: ${
-      replaced.map(describeReplaced).join(", ")
-    }. ` +
+    `No more than ${MAX_REPLACED} replaced databases can be kept: ${choices}. ` +
       `You can still restore each of them. See ${DISK_GUIDE}. To discard the one that you choose, for good: ` +
       `kubectl edb connect ${name} -n ${namespace} -- -c 'DROP DATABASE <name>'`,
   );
