@@ -80,6 +80,10 @@ jobs:
         run: |
           tar -xzf dist/release/kubectl-edb-linux-amd64.tar.gz -C "$RUNNER_TEMP" kubectl-edb
           PATH="$RUNNER_TEMP:$PATH" kubectl edb status orders
+      - name: Check that the plugin's image works on its official base images
+        run: |
+          docker build --target plugin --tag kubectl-edb .
+          docker run --rm --read-only --network none kubectl-edb sh -c 'kubectl edb version && psql --version'
       - name: Clean up as the quickstart does
         timeout-minutes: 5
         run: bash -exc "$(sed '1,/^## Clean up/d' docs/quickstart.md | awk '/^```/ { code = !code; next } code')"

@@ -58,12 +58,17 @@ jobs:
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
       # Each signature names the digest that was pushed, because a tag can move.
-      - name: Publish and sign the image
+      - name: Publish and sign the images of the operator and the plugin
         run: |
-          docker buildx build --push --platform linux/amd64,linux/arm64 --tag "$IMAGE:${GITHUB_REF_NAME#v}" \
-            --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
-            --metadata-file "$RUNNER_TEMP/image.json" .
-          cosign sign --yes "$IMAGE@$(jq -r '."containerimage.digest"' "$RUNNER_TEMP/image.json")"
+          publish() {
+            docker buildx build --push --platform linux/amd64,linux/arm64 --tag "$1:${GITHUB_REF_NAME#v}" \
+              --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
+              --label "org.opencontainers.image.url=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
+              --metadata-file "$RUNNER_TEMP/image.json" "${@:2}" .
+            cosign sign --yes "$1@$(jq -r '."containerimage.digest"' "$RUNNER_TEMP/image.json")"
+          }
+          publish "$IMAGE"
+          publish "$IMAGE/kubectl-edb" --target plugin
       - name: Publish and sign the chart
         run: |
           helm push dist/release/*.tgz "oci://$IMAGE/charts" 2>&1 | tee "$RUNNER_TEMP/chart.txt"

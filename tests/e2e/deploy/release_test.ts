@@ -39,3 +39,9 @@ Deno.test("the released chart and install.yaml run the published image", async (
     await Deno.remove(folder, { recursive: true });
   }
 });
+
+Deno.test("the published stages of the Dockerfile run no command, because the release has no emulation", () => {
+  const stages = Deno.readTextFileSync(`${ROOT}Dockerfile`).split(/^FROM /m).slice(1);
+  const emulated = stages.filter((stage) => !stage.startsWith("--platform=$BUILDPLATFORM"));
+  assertEquals(emulated.filter((stage) => /^RUN /m.test(stage)), []);
+});

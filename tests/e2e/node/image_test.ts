@@ -1,4 +1,4 @@
-/** Inspects the image from inside a pod, and runs its commands. */
+/** Inspects the images from inside a pod, and runs their commands. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { readFile, USES_NPM_STD } from "../../../tools/release/packages.ts";
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
@@ -87,4 +87,25 @@ Deno.test("the image", async (t) => {
     assertStringIncludes(stderr, "demo");
     assertNotMatch(stderr, /Uncaught|NotCapable|\n +at /);
   });
+});
+
+Deno.test("the plugin's image runs its programs without root, a writable folder or a download", async () => {
+  await using kube = await connect();
+  await using pod = await Pod.start(kube, "default", {
+    containers: [{
+      name: "idle",
+      image: `kubectl-edb:${OPERATOR_VERSION}`,
+      command: ["sleep", "600"],
+      securityContext: { readOnlyRootFilesystem: true, runAsNonRoot: true },
+    }],
+  });
+  const { code, stdout, stderr } = await pod.exec(
+    "bash",
+    "-ec",
+    "kubectl edb version; psql -V; kubectl auth whoami",
+  );
+  assertEquals([code, stderr], [0, ""]);
+  for (const words of [OPERATOR_VERSION, "PostgreSQL", "system:serviceaccount:default:default"]) {
+    assertStringIncludes(stdout, words);
+  }
 });

@@ -1,14 +1,16 @@
 #!/bin/bash
 # Builds the test node's images as archives in $NODE_DIR/images. node.sh runs this in a private mount namespace.
 #
-#   stand_ins   assemble substitutes for the pause, PostgreSQL and Deno images from programs on this machine
-#   operator    build the Dockerfile on the substitutes for Deno's images
+#   stand_ins   assemble substitutes for the pause, PostgreSQL, kubectl and Deno images from programs on this machine
+#   operator    build the Dockerfile's two images, the operator's and the plugin's, on those substitutes
 #   extras      build a second image of the operator, which only the long tests use
 set -euo pipefail
 repository=$(readlink -f "${0%/*}/../../..")
 build=$NODE_DIR/build
 name=docker.io/library/externaldatabase-operator
 app_version=$(sed -n 's/^appVersion: //p' "$repository/deploy/helm/externaldatabase-operator/Chart.yaml")
+deno=$(deno eval 'console.log(Deno.execPath())')
+kubectl=$(command -v kubectl)
 
 buildah() { command buildah --storage-driver=overlay --root="$build/storage" --runroot="$build/run" "$@"; }
 bud() { buildah bud --isolation=chroot --network=host --pull-never --layers=false "$@" > "$build/log" 2>&1 || { cat "$build/log" && false; }; }
@@ -63,6 +65,7 @@ postgres() {
   add_busybox
   add_programs /bin/{sh,bash}
   add_wrapper
+  add_system_libraries "$deno" "$kubectl" # For the plugin's image
   mkdir -p "$root$target"/{bin,lib,share} "$root${source%/*}" "$root/var/lib/postgresql"
   chmod 1777 "$root/var/lib/postgresql"
   local programs=("$source"/bin/{postgres,initdb,psql,pgbench,pg_{dump,dumpall,restore,isready,ctl}})
@@ -76,7 +79,7 @@ postgres() {
   ln -s "$target" "$root$source"
   install "${0%/*}/postgres.sh" "$root/bin/docker-entrypoint.sh"
   archive "docker.io/library/postgres:$1" '{ "Entrypoint": ["docker-entrypoint.sh"], "Cmd": ["postgres"], "StopSignal": "SIGINT",
-    "Env": ["PATH=/usr/bin:/bin:'"$target"'/bin", "PG_MAJOR='"$1"'", "PGDATA=/var/lib/postgresql/data"] }'
+    "Env": ["PATH=/usr/local/bin:/usr/bin:/bin:'"$target"'/bin", "PG_MAJOR='"$1"'", "PGDATA=/var/lib/postgresql/data"] }'
 }
 
 stand_ins() {
@@ -85,17 +88,24 @@ stand_ins() {
   add_busybox
   archive localhost/pause:1 '{ "Entrypoint": ["/bin/sleep", "2147483647"] }'
   for major in 15 16 17; do postgres $major; done
+  buildah pull -q "docker-archive:$(archive_of docker.io/library/postgres:17)" > /dev/null
+  begin
+  cp -L "$kubectl" "$root/bin/"
+  base_image "$(grep -oP 'registry.k8s.io/kubectl:\S+' "$repository/Dockerfile")" 'FROM scratch'
 
   # As in Deno's own images, the final stage has no shell, and the pod cannot write to DENO_DIR.
   local version
   version=$(sed -n 's/^ARG DENO_VERSION=//p' "$repository/Dockerfile")
   begin
-  add_programs "$(deno eval 'console.log(Deno.execPath())')"
+  add_programs "$deno"
   base_image "docker.io/denoland/deno:distroless-$version" 'FROM scratch' 'ENV PATH=/bin DENO_DIR=/deno-dir/ DENO_USE_CGROUPS=1'
   begin
   add_busybox
   cp "${DENO_CERT:-${NODE_EXTRA_CA_CERTS:-/etc/ssl/certs/ca-certificates.crt}}" "$root/etc/ca.crt"
   base_image "docker.io/denoland/deno:debian-$version" "FROM docker.io/denoland/deno:distroless-$version" 'ENV DENO_CERT=/etc/ca.crt'
+  begin
+  cp "$deno" "$root/deno"
+  base_image "docker.io/denoland/deno:bin-$version" 'FROM scratch'
 }
 
 operator() {
@@ -103,6 +113,8 @@ operator() {
   import_map=$(cd "$repository" && deno task -q import-map)
   bud ${import_map:+--build-arg=STD_SOURCE=npm} -t "$name:$app_version" "$repository"
   save "$name:$app_version"
+  bud ${import_map:+--build-arg=STD_SOURCE=npm} --target=plugin -t "docker.io/library/kubectl-edb:$app_version" "$repository"
+  save "docker.io/library/kubectl-edb:$app_version"
 }
 
 extras() {
