@@ -13,6 +13,7 @@ runs:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
     # The end-to-end groups download nearly the same files, so they share one cache.
+    # micromamba stores its archives in SCHEME/HOST/CHANNEL/PLATFORM, next to their much larger contents.
     - uses: actions/cache@v5
       with:
         key: ${{ inputs.group == 'checks' && 'checks' || 'e2e' }}-${{ hashFiles('.ci/run', 'deno.lock', 'tests/e2e/deno.lock') }}
@@ -20,7 +21,7 @@ runs:
           ~/.npm
           ~/.cache/deno
           ~/.cache/pip
-          ~/.cache/conda/*.conda
+          ~/.cache/conda/*/*/*/*/*.conda
     - run: CONDA_PKGS_DIRS="$HOME/.cache/conda" CI_LOGS=/tmp/logs .ci/run $GROUP
       shell: bash
       env:

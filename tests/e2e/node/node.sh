@@ -4,7 +4,7 @@
 #   node.sh test [ARGS]   run `deno test ARGS` on the node (default: this folder), which is started and stopped unless it is up
 #   node.sh up            download the tools, build the images and start the node
 #   node.sh in COMMAND    run a command on the node, such as kubectl
-#   node.sh reload        rebuild the operator's image and restart its pods
+#   node.sh reload        rebuild the images and restart the operator's pods
 #   node.sh down          stop the node and remove its state
 #   node.sh tools         only download the tools
 #
@@ -35,7 +35,7 @@ has_booted() { [ -e "$state/booted" ] || ! is_up; }
 
 cmd_tools() (
   mkdir -p "$tools" && cd "$tools"
-  conda() { [ -x "$1/bin/$2" ] || micromamba create -qy -p "$tools/$1" --override-channels -c conda-forge "$3"; }
+  conda() { [ -x "$1/bin/$2" ] || micromamba create -y -p "$tools/$1" --override-channels -c conda-forge "$3" > /dev/null; }
   conda coredns coredns coredns=1.8.4
   for major in 15 16 17; do conda "postgres-$major" postgres "postgresql=$major"; done
   [ ! -x usr/sbin/runc ] || exit 0
