@@ -37,6 +37,8 @@ spec:
     # Keys: ageIdentity, AWS_REGION, and either AWS_ROLE_ARN or both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
     # Another service than Amazon S3 also needs AWS_ENDPOINT_URL.
     secretRef: { name: backups }
+    # Backups and their trials load the server, so they start at night. The time is in UTC.
+    startTime: "02:00"
     # Some mistakes are noticed late, so one backup of each month stays for a year. So does the last backup of a deleted
     # database. But a database that is purged within 30 days of its first backup keeps its backups for only 14 days.
     keep: 365d

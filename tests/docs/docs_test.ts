@@ -1,4 +1,5 @@
 /** Checks the documentation's links, names and generated pages against the code. @module */
+import { parse, parseAllDocuments } from "yaml";
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { assert, assertEquals } from "@std/assert";
@@ -147,6 +148,15 @@ Deno.test("recommended changes name a field manager, because Flux removes the fi
     (command) => command.includes(OWN_FIELD_MANAGER) || exempt.test(command),
     [...filesIn("docs/tasks", ".md"), ...filesIn("docs/reference", ".md")],
   );
+});
+
+Deno.test("no example has anything beside a class in a Kustomization, because Flux would not apply it", async () => {
+  for (const path of filesIn("examples", "kustomization.yaml")) {
+    const { resources }: { resources: string[] } = parse(await read(path));
+    const texts = await Promise.all(resources.map((file) => read(resolve(file, path))));
+    const kinds = new Set(parseAllDocuments(texts.join("\n---\n")).map((document) => document.get("kind")));
+    assert(!kinds.has("ExternalDatabaseClass") || kinds.size === 1, path);
+  }
 });
 
 Deno.test("the plugin builds its hints with kubectlCommand, which keeps the user's cluster", async () => {

@@ -98,6 +98,7 @@ Deno.test("the guides to backups work", async (t) => {
     await reader.follow(SET_UP, "Turn backups on");
     await settles("orders", isVerified);
     await settles("spare", (status) => backupsIn(status)?.[0]?.empty);
+    await reader.follow(SET_UP, "Take backups at night");
     await reader.follow(SET_UP, "Keep a year of backups");
     await reader.follow(SET_UP, "Let trials load the rows");
     await settles("orders", (status) => backupsIn(status)?.[0]?.trial === "Full");
