@@ -31,6 +31,7 @@ import "./scenarios/copies/copy_commands_test.ts";
 import "./scenarios/copies/copy_test.ts";
 import "./scenarios/copies/interruptions_test.ts";
 import "./scenarios/copies/move_test.ts";
+import "./scenarios/copies/nightly_refresh_test.ts";
 import "./scenarios/copies/restore_points_test.ts";
 import "./scenarios/copies/restore_test.ts";
 import "./scenarios/copies/snapshot_test.ts";

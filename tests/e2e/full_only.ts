@@ -42,6 +42,8 @@ export const FULL_ONLY: Readonly<Record<string, "all" | readonly string[]>> = {
 
   // The gate runs the operator and its Jobs in real pods in node/route_test.ts.
   "node/copy_test.ts": "all",
+  // The gate runs the refresh in plugin/refresh_test.ts, and the plugin's image in node/image_test.ts.
+  "node/pipelines_test.ts": "all",
 
   // The gate runs the same demo as root.
   "demo/terminal_test.ts": ["the demo works in a terminal with empty caches for a user other than root"],

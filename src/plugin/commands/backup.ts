@@ -13,6 +13,7 @@ import { finish, otherRequest, requireReachable, start } from "../transfer/trans
 import { acceptedIntent, annotationOf, answerTo } from "../cluster/transfer_status.ts";
 import { formatQuantity } from "../../api/quantity.ts";
 import { printJson } from "../terminal/json.ts";
+import { kubectlCommand } from "../terminal/shell.ts";
 
 /** Takes a backup and waits for it. If a requested one is already under way, follows that. */
 export async function backup(invocation: Invocation): Promise<void> {
@@ -29,6 +30,7 @@ export async function backup(invocation: Invocation): Promise<void> {
   }
   const size = bytes === undefined ? "" : ` (${formatQuantity(bytes)})`;
   print(`✓ Backed up ${nameOf(after)} as ${restorePoint}${size} in ${elapsed}.`);
+  print(`  To restore it, run: ${kubectlCommand(invocation, `edb restore ${name} --from=${restorePoint}`)}`);
   for (const old of displaced) {
     print(`  It displaces ${old}, because only ${MAX_REQUESTED_BACKUPS} requested backups are kept.`);
   }

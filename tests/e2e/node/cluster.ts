@@ -16,6 +16,8 @@ export const IMAGE = `${NAME}:${OPERATOR_VERSION}`;
 export const REBUILT_TAG = "rebuilt";
 /** Whether the tests run on the node of node.sh, and so share its network. */
 export const ON_TEST_NODE = Deno.env.has("TEST_NODE");
+/** Where pods reach an S3 server in the test's process. The address is the test node's, in its private network. */
+export const S3_ADDRESS = ["172.30.0.2", 9000] as const;
 /** Long enough for a cluster to pull an image. */
 export const POD_TIMEOUT_MS = 180_000;
 

@@ -16,7 +16,7 @@ import { installPlugin } from "../support/plugin.ts";
 import { inOrder } from "../support/steps.ts";
 import { ROLE_ARN, roleCommand, startS3WithRole } from "../support/sts.ts";
 import { Application } from "./application.ts";
-import { connect, ON_TEST_NODE, POD_TIMEOUT_MS, uninstall } from "./cluster.ts";
+import { connect, ON_TEST_NODE, POD_TIMEOUT_MS, S3_ADDRESS, uninstall } from "./cluster.ts";
 import { settledPods } from "./pod.ts";
 import { issueCertificate, startTlsServer } from "./tls_server.ts";
 
@@ -25,8 +25,6 @@ const BACKUPS = "docs/tasks/administrator/set-up-backups.md";
 const PRODUCTION = "docs/tasks/administrator/prepare-for-production.md";
 const RECOVER = "docs/tasks/administrator/recover.md";
 const PASSWORD = "operator-0123456789";
-/** Where pods reach an S3 server in the test's process. The address is the test node's, in its private network. */
-const S3_ADDRESS = ["172.30.0.2", 9000] as const;
 
 /** Replaces what the guides ask their reader to replace. The node already has the image. */
 function fillIn(text: string): string {
@@ -231,7 +229,9 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
   });
 
   await step("after another sync, backups and restores go on, and their Jobs leave nothing", async () => {
-    await reader.run("kubectl apply -k examples/production");
+    await reader.run(
+      "kubectl apply -k examples/production && kubectl apply -f examples/production/database.yaml",
+    );
     await reader.follow(BACKUPS, "Take a backup");
     await application.query("DROP TABLE orders");
     await reader.run("kubectl edb restore orders --from backup/latest --yes");
