@@ -529,9 +529,12 @@ export class ProviderClient {
         metrics.cloudCall({ provider: this.name, databaseClass }, verb, outcome, seconds);
       }
     };
+    const sendInPool = () => this.shares.withConnection(this.#poolOf(verb, id), context, send);
     // Keep the caller's trace context. Otherwise, a queued call would join the trace of the call that ran
     // before it.
-    const sendInTurn = tracing.bind(() => this.shares.withConnection(this.#poolOf(verb, id), context, send));
+    const sendInTurn = tracing.bind(() =>
+      verb === "transfer" ? this.shares.withDatabase(id!, context, sendInPool) : sendInPool()
+    );
     // The `info` call takes no concurrency slot. Otherwise, operations that hold all slots while they wait
     // for its result would deadlock.
     const needsSlot = verb !== "info";

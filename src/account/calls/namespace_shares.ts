@@ -35,7 +35,7 @@ export interface SharedAccount {
 
 /** The shares of the namespaces in one provider account. */
 export class NamespaceShares {
-  /** A semaphore for each share and pool in use. `users` counts the calls that hold it or wait for it. */
+  /** A semaphore for each share, pool and database in use. `users` counts the calls that hold it or wait for it. */
   readonly #inUse = new Map<string, { readonly turns: Semaphore; users: number }>();
 
   constructor(private readonly account: SharedAccount) {}
@@ -74,6 +74,17 @@ export class NamespaceShares {
     const size = this.account.poolSize();
     if (pool === undefined || size === undefined) return this.run("connections", context, work);
     return this.run("connections", context, () => this.#inTurn(`pool/${pool}`, size, context.signal, work));
+  }
+
+  /**
+   * Waits until no other step of a transfer uses the database, and runs `work`. The rate limiter bounds that queue.
+   *
+   * Copies of one source each need the source's mutex for a moment. The provider refuses a step that finds the mutex
+   * taken, which would cost that copy an attempt. A step that waits here has no connection yet, and its timeout has
+   * not begun. The caller must already have its concurrency slot, or it could deadlock with the steps behind it.
+   */
+  withDatabase<T>(id: string, context: CallContext, work: () => Promise<T>): Promise<T> {
+    return this.#inTurn(`database/${id}`, 1, context.signal, work);
   }
 
   #inTurn<T>(key: string, limit: number, signal: AbortSignal, work: () => Promise<T>): Promise<T> {

@@ -1,6 +1,13 @@
 /** Restores with the installed plugin, an operator process and real servers. Jobs run as local processes. */
 import { dirname } from "node:path";
-import { assert, assertEquals, assertNotEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertNotEquals,
+  assertObjectMatch,
+  assertRejects,
+  assertStringIncludes,
+} from "@std/assert";
 import { delay } from "@std/async";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { shellEnv } from "../../docs/run.ts";
@@ -261,6 +268,17 @@ async function loseServer(app: App, other: PostgresServer): Promise<void> {
   assertEquals(await app.word(await app.secret()), "copied");
 }
 
+async function copyAtOnce(app: App): Promise<void> {
+  await app.provision();
+  await app.query(await app.secret(), "CREATE TABLE state AS SELECT 'copied' AS word");
+  const names = ["a", "b", "c", "d", "e", "f"];
+  await Promise.all(names.map((name) => app.provision({ restoreFrom: { database: { name: "db" } } }, name)));
+  for (const name of names) {
+    assertObjectMatch((await app.ns.ready(name)).status!.transfer!, { attempt: 1, failures: 0 });
+    assertEquals(await app.word(await app.secret(`${name}-connection`)), "copied");
+  }
+}
+
 Deno.test("kubectl edb restore", async (t) => {
   await using stack = new AsyncDisposableStack();
   const { kube, bin } = await borrowKube(stack);
@@ -285,6 +303,7 @@ Deno.test("kubectl edb restore", async (t) => {
     );
   }
   await Promise.all(Object.entries(STORIES).map(([name, story], index) => tell(index, name, story)));
+  await tell(0, "six copies of one source need one attempt each", copyAtOnce);
   await concurrently(t, {
     "a canceled restore fails its command, and leaves nothing on the server": () => appOn(older).then(cancel),
     "without its server, a restore is refused at once, with steps that work": async () =>

@@ -10,6 +10,7 @@ import {
   type DatabasePage,
   type DatabaseProvider,
   ProviderError,
+  type Transfers,
 } from "../../../src/providers/provider.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
 import { database } from "./support.ts";
@@ -46,7 +47,7 @@ function createClient(
   const limiter = new RateLimiter({ clock, ...(concurrency === undefined ? {} : { concurrency }) });
   const client = new ProviderClient({
     databaseClass: "simulated",
-    provider: { ...provider, name: "test" },
+    provider: { ...provider, name: "test", transfers: {} as Transfers },
     ...{ limiter, clock, metrics: noMetrics, callTimeoutMs: 30_000, account: { fence } },
   });
   return { client, sent };
@@ -63,6 +64,28 @@ Deno.test("a process that is not the leader sends no provider calls, including r
   await assertRejects(() => client.create(request, MUTATION), NotSentError, "lease");
   await assertRejects(() => client.delete("db-1", MUTATION), NotSentError, "lease");
   assertEquals(sent, []);
+});
+
+Deno.test("transfer steps on one database take turns, and each has its whole timeout", async () => {
+  const clock = new ManualClock();
+  const { client } = createClient(clock, () => {}, silent);
+  const endOfStep = (id: string, ms: number, context = { signal }) => {
+    const send = () =>
+      new Promise((resolve) => clock.setTimeout(() => resolve(clock.monotonic() - start), ms));
+    return client.transfer(id, send, { ...MUTATION, context });
+  };
+  const [start, cancel] = [clock.monotonic(), new AbortController()];
+  const results = Promise.all([
+    classOf(endOfStep("db-1", 60_000)),
+    endOfStep("db-1", 20_000, { signal: cancel.signal }).catch((reason) => reason),
+    endOfStep("db-1", 20_000),
+    endOfStep("db-1", 20_000),
+    endOfStep("db-2", 20_000),
+  ]);
+  await settle();
+  cancel.abort("canceled");
+  await clock.advance(70_000);
+  assertEquals(await results, ["unknown", "canceled", 50_000, 70_000, 20_000]);
 });
 
 Deno.test("a second concurrent mutation of a database is rejected without being sent", async () => {
