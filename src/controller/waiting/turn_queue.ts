@@ -1,22 +1,29 @@
 /**
  * Tracks which resources run a Job, and hands each turn that ends to the resource that has waited longest for it.
+ * The exception is a copy, which gives way to a restore or a recovery, because their applications may be down.
  *
  * The queue only wakes an actor, whose statechart then decides. After a restart, the resources' statuses refill it.
  *
  * @module
  */
 import type { ActorRunner } from "../../actor/runner.ts";
-import { heldTurn, isTurnFree, type Turn } from "../../resource/model/turns.ts";
+import { heldTurn, isTurnFree, overtakes, type Turn } from "../../resource/model/turns.ts";
 import type { Clock, TimerId } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
+
+/** A waiting resource, and a free turn that it can use. */
+interface Candidate {
+  readonly runner: ActorRunner;
+  readonly turn: Turn;
+}
 
 /** The turns of all servers. It has at most one entry of each kind for a resource. */
 export class TurnQueue {
   readonly #held = new Map<ActorRunner, Turn>();
   /** The turns that are kept free until the woken actor has acted, so that the last holder cannot take them again. */
   readonly #reserved = new Map<ActorRunner, Turn>();
-  /** In order of arrival. A resource needs any one of its turns. */
-  readonly #waiting = new Map<ActorRunner, readonly Turn[]>();
+  /** In the order of their places in the queue. A resource needs any one of its turns. */
+  #waiting = new Map<ActorRunner, readonly Turn[]>();
   #timer: TimerId | undefined;
 
   constructor(private readonly clock: Clock) {}
@@ -71,18 +78,44 @@ export class TurnQueue {
   }
 
   #handOver(): void {
-    if (this.#waiting.size === 0) return;
-    const [taken, now] = [this.taken(), this.clock.now()];
-    for (const [runner, turns] of this.#waiting) {
-      // An actor that is running an operation looks for a free turn afterward.
-      if (runner.operation !== undefined || this.#reserved.has(runner)) continue;
-      const turn = turns.find((each) => isTurnFree(runner.object, each, taken, now));
-      if (turn === undefined) continue;
-      taken.push(turn);
+    while (this.#waiting.size > 0) {
+      const [first, ...later] = this.#candidates();
+      if (first === undefined) return;
+      const urgent = later.find(({ turn }) => overtakes(turn, first.turn));
+      if (urgent !== undefined) this.#moveAhead(urgent, first.runner);
+
+      const { runner, turn } = urgent ?? first;
       this.#reserved.set(runner, turn);
       // The timer keeps one actor from running inside another's transition.
       this.#timer ??= this.clock.setTimeout(() => this.#wake(), 0);
     }
+  }
+
+  #candidates(): Candidate[] {
+    const [taken, now] = [this.taken(), this.clock.now()];
+    return [...this.#waiting].flatMap(([runner, turns]) => {
+      // An actor that is running an operation looks for a free turn afterward.
+      if (runner.operation !== undefined || this.#reserved.has(runner)) return [];
+      const turn = turns.find((each) => isTurnFree(runner.object, each, taken, now));
+      return turn === undefined ? [] : [{ runner, turn }];
+    });
+  }
+
+  /**
+   * Gives a restore or a recovery the place of `copy`. Only copies move back, so "copy 1, backup, copy 2, restore"
+   * becomes "restore, backup, copy 1, copy 2". If copy 1 stayed first, every further restore would pass the backup too.
+   */
+  #moveAhead(urgent: Candidate, copy: ActorRunner): void {
+    const queue = [...this.#waiting];
+    const copyPlace = queue.findIndex(([runner]) => runner === copy);
+    let urgentPlace = queue.findIndex(([runner]) => runner === urgent.runner);
+    for (let place = urgentPlace - 1; place >= copyPlace; place--) {
+      const [, turns] = queue[place]!;
+      if (!turns.some((turn) => overtakes(urgent.turn, turn))) continue;
+      [queue[place], queue[urgentPlace]] = [queue[urgentPlace]!, queue[place]!];
+      urgentPlace = place;
+    }
+    this.#waiting = new Map(queue);
   }
 
   #wake(): void {

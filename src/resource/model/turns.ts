@@ -72,6 +72,12 @@ export function isTurnFree(
   });
 }
 
+/** Returns whether `turn` is a restore or a recovery, and `other` is a copy that competes with it for a server. */
+export function overtakes(turn: Turn, other: Turn): boolean {
+  const isUrgent = turn.kind === "Restore" || turn.kind === "Recovery";
+  return isUrgent && other.kind === "Copy" && turn.servers.some((server) => other.servers.includes(server));
+}
+
 function hasRoom({ namespace }: Turn, others: readonly Turn[]): boolean {
   return others.length < JOBS_PER_SERVER.total &&
     others.filter((other) => other.namespace === namespace).length < JOBS_PER_SERVER.perNamespace;

@@ -166,7 +166,7 @@ export const transferMachine = chart.createMachine({
     }),
     queued: waiting({
       description:
-        "Waits until fewer Jobs use the source's server and the target's. The end of a Job wakes the transfer that has waited longest.",
+        "Waits until fewer Jobs use the source's server and the target's. The end of a Job wakes the transfer that has waited longest, but a copy gives way to a restore or a recovery.",
       timing:
         `A server runs ${JOBS_PER_SERVER.total} Jobs at once, and ${JOBS_PER_SERVER.perNamespace} for one namespace.`,
       wakeAt: queueRecheckAt,

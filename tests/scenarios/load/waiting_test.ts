@@ -4,10 +4,11 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
+import type { TransferIntent } from "../../../src/api/transfer_request.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { SILVER } from "../../support/accounts.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
-import { requestTransfer } from "../../support/transfers/requests.ts";
+import { requestTransfer, restoreOf } from "../../support/transfers/requests.ts";
 import type { World } from "../../support/world.ts";
 import { type BackupRig, backupTest, SWEEP } from "../backups/backup_rig.ts";
 import { lossTest } from "../recovery/loss_rig.ts";
@@ -32,6 +33,7 @@ async function createInOrder({ world, create, transfers }: BackupRig, names: str
 }
 
 const NO_TRIALS = { verifyInterval: "0s" };
+const COPY = { restoreFrom: { database: { name: "source" } }, backupPolicy: "None" } as const;
 
 backupTest("each backup that ends starts the one that has waited longest", NO_TRIALS, async (rig) => {
   const { world, jobs, status } = rig;
@@ -61,6 +63,68 @@ backupTest("a queued request starts when a Job ends, also after a restart", NO_T
   assertAsleep(world, "a");
   await world.waitFor(() => status("c").transfer?.phase === "Complete", SWEEP);
   await world.waitFor(() => status("a").transfer?.phase === "Filling", AT_ONCE_MS);
+});
+
+/** Takes both turns of the namespace. Only one becomes free, so that the transfers that wait run one at a time. */
+async function takeTurns({ world, jobs, create, status }: BackupRig): Promise<void> {
+  for (const [name, ms] of [["long", HOUR], ["short", 2 * MINUTE]] as const) {
+    jobs.fate = () => ["succeeds", ms];
+    create(name, COPY);
+    await world.waitFor(() => status(name).transfer?.phase === "Filling");
+  }
+  jobs.fate = () => ["succeeds", 10_000];
+}
+
+/** Queues a transfer for each resource, and returns their names in the order in which the transfers completed. */
+async function completionOrder(
+  { world, transfers, create, status }: BackupRig,
+  queue: Record<string, TransferIntent | "copy">,
+): Promise<string[]> {
+  for (const [name, intent] of Object.entries(queue)) {
+    if (intent === "copy") create(name, COPY);
+    else requestTransfer(transfers, name, intent);
+    await world.run(10_000);
+    assertEquals(status(name).transfer?.phase, "Queued", name);
+  }
+  const names = Object.keys(queue);
+  await world.waitFor(() => names.every((name) => status(name).transfer?.phase === "Complete"), SWEEP);
+  return names.sort((a, b) => status(a).transfer!.time.localeCompare(status(b).transfer!.time));
+}
+
+backupTest("restores go before copies, and backups and moves keep their places", NO_TRIALS, async (rig) => {
+  await createInOrder(rig, ["source", "move", "backup", "restore1", "restore2"]);
+  rig.transfers.servers.of("b")!.cordoned = false;
+  await rig.world.run(SWEEP);
+  await takeTurns(rig);
+  const order = await completionOrder(rig, {
+    move: { kind: "Move" },
+    copy1: "copy",
+    backup: { kind: "Backup" },
+    copy2: "copy",
+    copy3: "copy",
+    restore1: { kind: "Restore", point: `backup/${rig.listed("restore1")[0]}` },
+    restore2: restoreOf(rig.transfers, "source"),
+  });
+  assertEquals(order, ["move", "restore1", "backup", "restore2", "copy1", "copy2", "copy3"]);
+});
+
+lossTest("a recovery goes before a copy", async (rig) => {
+  rig.server("c").cordoned = true;
+  await rig.lose();
+  await rig.backedUp("source");
+  await takeTurns(rig);
+  assertEquals(await completionOrder(rig, { copy: "copy", orders: rig.advised() }), ["orders", "copy"]);
+});
+
+backupTest("a restore that cannot use a turn leaves it to a copy", NO_TRIALS, async (rig) => {
+  await createInOrder(rig, ["source", "orders", "other/source"]);
+  await rig.world.run(MINUTE);
+  await takeTurns(rig);
+  rig.jobs.fate = () => ["succeeds", 40_000];
+  rig.create("other/running", COPY);
+  await rig.world.run(10_000);
+  const queue = { "other/copy": "copy", orders: restoreOf(rig.transfers, "source") } as const;
+  assertEquals(await completionOrder(rig, queue), ["other/copy", "orders"]);
 });
 
 backupTest("a turn passes from a resource that vanishes, and skips a paused one", NO_TRIALS, async (rig) => {
