@@ -28,7 +28,7 @@ export const TRIAL_KINDS = ["Schema", "Full"] as const;
 export type TrialKind = typeof TRIAL_KINDS[number];
 
 /** How many requested backups of one database are kept. */
-export const MAX_REQUESTED_BACKUPS = 10;
+export const MAX_REQUESTED_BACKUPS = 30;
 
 /** How many backups `status.restorePoints` lists. An older one can still be restored by its ID. */
 export const MAX_LISTED_BACKUPS = 64;

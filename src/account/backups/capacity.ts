@@ -18,18 +18,28 @@ export function limitProblem(settings: BackupSettings, objects: number): string 
     `An administrator must ${keepFewer(settings)}, or remove objects.`;
 }
 
-/** Returns a warning if the scheduled backups of this many databases would exceed the limit. */
-export function limitWarning(settings: BackupSettings, databases: number): string | undefined {
+/**
+ * Returns a warning if the scheduled backups of this many databases would exceed the limit, beside the `requested`
+ * backups that exist now. Few databases have as many requested backups as they may, so assuming that would warn in vain.
+ */
+export function limitWarning(
+  settings: BackupSettings,
+  databases: number,
+  requested: number,
+): string | undefined {
   const { keepMs, monthlyAfterMs = keepMs, intervalMs, verifyIntervalMs } = settings;
   const months = Math.ceil((keepMs - monthlyAfterMs) / Math.max(MONTH_MS, intervalMs));
   const backups = Math.floor(monthlyAfterMs / intervalMs) + 1 + months;
   const trials = verifyIntervalMs === 0
     ? 0
     : Math.min(backups, Math.ceil(monthlyAfterMs / verifyIntervalMs) + months);
-  const room = Math.floor(CROWDED_OBJECTS / (backups * OBJECTS_PER_BACKUP + trials));
-  if (databases <= room) return undefined;
+  const objectsPerDatabase = backups * OBJECTS_PER_BACKUP + trials;
+  if (databases * objectsPerDatabase + requested * OBJECTS_PER_BACKUP <= CROWDED_OBJECTS) return undefined;
+
+  const room = Math.floor(CROWDED_OBJECTS / objectsPerDatabase);
   return `Backups stop when this cluster's folder in the bucket has ${CROWDED_OBJECTS} objects. ` +
-    `With ${backups} backups each, that is enough for ${room} databases, and the class has more. ` +
+    `With ${backups} scheduled backups each, that is enough for ${room} databases, ` +
+    "or fewer if they also have requested backups. The class has too many databases for that limit. " +
     `An administrator must ${keepFewer(settings)}, or lengthen spec.backups.interval.`;
 }
 

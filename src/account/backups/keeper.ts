@@ -126,8 +126,12 @@ export class BackupKeeper {
     } = this.#connection ?? {};
     const { isListed, isFullyListed, folders, unlistable, bucket } = opened?.catalog ?? {};
     const outage = isFullyListed ? undefined : problem;
-    const databases = [...this.options.resources.own()].filter((each) => whyUnwanted(each) === undefined);
-    const warnings = [limitWarning(this.settings, databases.length), bucket?.warning()];
+    const resources = [...this.options.resources.own()];
+    const databases = resources.filter((each) => whyUnwanted(each) === undefined);
+    const requested = resources.flatMap(({ status }) =>
+      status?.restorePoints?.filter((each) => each.requested) ?? []
+    );
+    const warnings = [limitWarning(this.settings, databases.length, requested.length), bucket?.warning()];
     return {
       url: this.settings.url,
       isListed: isListed === true,

@@ -3,7 +3,12 @@
  *
  * @module
  */
-import { BACKUP_PREFIX, MAX_LISTED_BACKUPS, type TrialKind } from "../../api/backups.ts";
+import {
+  BACKUP_PREFIX,
+  MAX_LISTED_BACKUPS,
+  MAX_REQUESTED_BACKUPS,
+  type TrialKind,
+} from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
 import { pointsByPlace } from "../../api/listed_points.ts";
 import type { ListedPoint } from "../../api/point_schema.ts";
@@ -42,8 +47,8 @@ import { monthlyBackups, type MonthlyChoice } from "../model/monthly_backups.ts"
 import { isObserveOnly } from "../model/spec.ts";
 import { presentDatabase } from "./observation.ts";
 
-/** How many monthly backups take precedence in the status. That leaves room for the recent and the requested ones. */
-const MAX_LISTED_MONTHS = 40;
+/** How many places in the status the monthly and the requested backups leave for recent ones. */
+const RECENT_PLACES = 14;
 
 /** Returns whether the resource's series are still being read. A result or a failure wakes the actor. */
 export function isBucketPending({ view: { backups } }: Context): boolean {
@@ -154,11 +159,19 @@ export function backupsStatus(ctx: Context): readonly ListedPoint[] {
   const backups = backupsOf(ctx);
   if (backups === undefined) return pointsByPlace(object.status).backups;
   const outlooks = outlooksOf(ctx, backups);
+
+  // Years of monthly backups must not hide the requested backup from before a bad release.
+  const requestedPlaces = Math.min(
+    backups.filter((each) => !wasScheduled(each)).length,
+    MAX_REQUESTED_BACKUPS,
+  );
+  const monthlyPlaces = MAX_LISTED_BACKUPS - RECENT_PLACES - requestedPlaces;
   // Frequent scheduled backups must not hide those that are monthly, were requested, or have no expiry.
-  const monthly = backups.filter((each) => outlooks.get(each)?.monthly).slice(0, MAX_LISTED_MONTHS);
+  const monthly = backups.filter((each) => outlooks.get(each)?.monthly).slice(0, monthlyPlaces);
   const notable = backups.filter((each) => !wasScheduled(each) || outlooks.get(each)?.expiresAt === NEVER);
   const byPriority = new Set([...monthly, ...notable, ...backups]);
   const listed = [...byPriority].slice(0, MAX_LISTED_BACKUPS).sort(newestFirst).reverse();
+
   const strays = ofOtherTimelines(ctx, backups);
   return listed.map((backup) => {
     const { id, database, dataTime, digests, trial } = backup;

@@ -132,7 +132,7 @@ backupTest(
   async (rig) => {
     await rig.backedUp();
     const outputs = [];
-    for (let n = 0; n < 12; n++) {
+    for (let n = 0; n < 32; n++) {
       outputs.push(await runPlugin(rig.world, backup, "orders"));
       await rig.skip(DAY / 4);
     }
@@ -140,6 +140,6 @@ backupTest(
     const [taken, displaced] = [named.map(([id]) => id!), named.flatMap((ids) => ids.slice(1))];
     assertEquals(displaced, taken.slice(0, 2));
     assertEquals(rig.stored().filter((id) => taken.includes(id)), taken.slice(2));
-    assertEquals(rig.stored().filter((id) => !taken.includes(id)).length, 4);
+    assertEquals(rig.stored().filter((id) => !taken.includes(id)).length, 9);
   },
 );

@@ -46,7 +46,7 @@ backupTest("empty backups never displace the newest one with data", { verifyInte
   const withData = rig.stored()[1]!;
   rig.dropTables();
   await rig.skip(DAY);
-  for (let n = 0; n < 11; n++) {
+  for (let n = 0; n < 31; n++) {
     await rig.ask({ kind: "Backup" });
     await world.run(10_000);
   }

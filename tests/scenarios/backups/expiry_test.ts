@@ -59,10 +59,10 @@ backupTest("backups that cannot be loaded never replace the verified one", {}, a
   ]);
 });
 
-backupTest("only ten requested backups are kept", {}, async (rig) => {
+backupTest("only 30 requested backups are kept", {}, async (rig) => {
   const all = [await rig.backedUp()];
   await rig.world.run(SWEEP);
-  for (let n = 0; n < 12; n++) {
+  for (let n = 0; n < 32; n++) {
     await rig.ask({ kind: "Backup" });
     all.push(rig.listed().at(-1)!);
     await rig.world.run(10_000);

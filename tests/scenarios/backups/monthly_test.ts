@@ -182,3 +182,19 @@ backupTest("frequent backups do not hide the monthly ones", { ...YEAR, interval:
   await runPlugin(rig.world, copy, `orders opened --from=backup/${oldest}`);
   assertEquals(rig.status("opened").internal!.copySource!.backup, oldest);
 });
+
+backupTest(
+  "years of monthly backups hide no requested one",
+  { ...YEAR, keep: "1500d", verifyInterval: "0s" },
+  async (rig) => {
+    rig.create();
+    await rig.world.run(SWEEP);
+    for (let n = 0; n < 40; n++) await rig.skip(31 * DAY);
+    for (let n = 0; n < 3; n++) await rig.skip(DAY);
+    for (let n = 0; n < 30; n++) {
+      await rig.ask({ kind: "Backup" });
+      await rig.world.run(10_000);
+    }
+    assertEquals(rig.listed(), rig.stored().slice(-64));
+  },
+);

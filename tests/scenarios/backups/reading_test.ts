@@ -154,6 +154,21 @@ lossTest("a folder that is too full to be listed stops only new backups", async 
 });
 
 backupTest(
+  "the warning about a full folder counts the requested backups that exist",
+  // The folder has room for 45,000 backups, and 44,999 are scheduled.
+  { interval: "1h", keep: "44998h", verifyInterval: "0s" },
+  async (rig) => {
+    rig.create();
+    await rig.world.run(SWEEP);
+    for (const warns of [false, true]) {
+      await rig.ask({ kind: "Backup" });
+      await rig.world.run(SWEEP);
+      assertEquals(rig.classes.condition("gold", "Configured") === "False/Warning", warns);
+    }
+  },
+);
+
+backupTest(
   "a class warns once its databases would fill the folder",
   { interval: "20m", keep: "365d" },
   async (rig) => {

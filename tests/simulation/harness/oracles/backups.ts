@@ -5,7 +5,7 @@
  * - `backup-last`: a database that exists keeps its tenant's newest backup, newest verified one and newest one with
  *   rows, unless it wants none.
  * - `backup-history`: requests never shorten the scheduled history. They neither postpone nor replace a scheduled backup.
- * - `backup-early`: a backup stays for `keep`, unless it is one of more than ten requested ones.
+ * - `backup-early`: a backup stays for `keep`, unless it is one of more than 30 requested ones.
  * - `backup-in-use`: a backup stays while a Job reads it.
  * - `backup-unclaimed`: a backup stays if it has neither a database nor an end marker.
  * - `own-folder`: a cluster writes and deletes only below its own ID.
@@ -199,7 +199,7 @@ export class BackupOracle {
     const requested = this.#backupsOf(this.#manifest(folder).database.id).filter((each) =>
       this.#manifest(each).request
     );
-    if (requested.length > 10 && requested.includes(folder)) return false;
+    if (requested.length > 30 && requested.includes(folder)) return false;
     return this.keepMs !== undefined && this.backend.world.clock.now() < this.#timeOf(folder) + this.keepMs;
   }
 
