@@ -1,5 +1,13 @@
 /**
- * The create operation. It never creates a second database for a resource, even after a crash or lost response.
+ * The idempotent create. It never creates a second database for a resource.
+ *
+ * The provider can create a database whose ID never reaches the status: the response is lost, the status update fails,
+ * or the operator crashes. The resource then still seems to need a database. So each request tags the database with
+ * the resource's UID, and `create` searches for that tag before it sends another request. If the search finds a
+ * database, the statechart records that database's ID instead.
+ *
+ * A provider can take a while to show a new database. The guard `mayCreate` waits for that, and each request also has
+ * a client token, with which some providers recognize a repeat.
  *
  * @module
  */
@@ -12,7 +20,12 @@ import { END_WAIT_ADVICE, skipEntries } from "../../api/skip_request.ts";
 import { causeThen } from "../../resource/conditions/provider_failure.ts";
 import { mustAwait } from "../../resource/model/choice.ts";
 import { requestSettings } from "../../resource/model/drift.ts";
-import { type Placement, ProviderError } from "../../providers/provider.ts";
+import {
+  type CreateRequest,
+  type Database,
+  type Placement,
+  ProviderError,
+} from "../../providers/provider.ts";
 import type { Context } from "../../resource/context.ts";
 import { skippedTagOf } from "../../resource/queries/skips.ts";
 import { mayCreate } from "../../statechart/guards/creation.ts";
@@ -28,6 +41,7 @@ import { supportsUndelete } from "../../resource/view.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import { messageOf, quote } from "../../util/text.ts";
 import { readPassword } from "../connection_secret/password.ts";
+import type { Password } from "../connection_secret/secret.ts";
 import { type OperationRun } from "../env.ts";
 import { guardedMutation, MAX_READ_AGE_MS, type Mutation, requireUnchanged } from "../guarded_mutation.ts";
 import { precondition } from "../preconditions.ts";
@@ -35,7 +49,7 @@ import { checkAccount, lookUp } from "../requests.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { authorizeNamespace } from "./authorize.ts";
 import { accountOf } from "./database_id.ts";
-import { checkOrigin } from "./origin.ts";
+import { checkOrigin, type Origin } from "./origin.ts";
 import { recordForeignSkips } from "./skips.ts";
 
 /** Time after which a pending create is reported in the status, in milliseconds. */
@@ -43,54 +57,28 @@ const SLOW_MS = 1_000;
 
 /** Verifies that no earlier request created the database, then creates or restores it. */
 export async function create(run: OperationRun): Promise<void> {
-  const { env, stores, ctx, signal } = run;
-  const { object, resource, log } = ctx;
-  const namespace = await authorizeNamespace(env, object, signal);
-  resource.putNamespaceUid(namespace.uid);
-  const restore = await checkOrigin(run, namespace);
-  await recordForeignSkips(run, namespace.uid);
+  const { ctx } = run;
+  const authorized = await authorizeCreate(run);
+  const { origin } = authorized;
+
   // The operator never sends a create request before it adds the finalizer. If this process just added the
   // finalizer to a new resource, no database can exist yet, so the search for one can be skipped.
-  const provenNew = ctx.view.now - log.provenNewAt <= MAX_READ_AGE_MS;
-  const isWanted = (ctx: Context) => mayCreate(ctx) && (restore?.isAuthorized(ctx.view) ?? true);
-  const options = { priority: "create", isWanted, readAt: log.provenNewAt } as const;
+  const provenNew = ctx.view.now - ctx.log.provenNewAt <= MAX_READ_AGE_MS;
 
-  const send = async (mutation: Mutation, record: Placement["record"]) => {
-    // A restored or copied database gets the password from the Secret later, once it is available.
-    const password = takesPassword(ctx) && restore === undefined ? await readPassword(run) : undefined;
+  const createOnce = async (mutation: Mutation, record: Placement["record"]) => {
+    const password = await initialPassword(run, origin);
     if (!provenNew) await checkEarlierCreates(run);
-    const request = createRequestOf(object, env.clusterId(), namespace.uid, supportsUndelete(ctx.view));
-    const skipped = skippedTagOf(stores.context());
-    const earlier = log.sent("create");
-    const database = await mutation.create({
-      ...request,
-      ...versionFallback(stores.context()),
-      ...restore?.request,
-      ...(skipped && { tags: { ...request.tags, [TAG.skipped]: skipped } }),
-      ...(password && { password: password.password }),
-    }, {
-      refusal: (server) => refusalOf(stores.context().view, server),
-      record,
-      mayBeUndo: mustAwait("failing", object) && incarnationOf(object) === 1,
-      skipped: skipEntries(object),
-    }).catch((error: unknown) => {
-      if (log.sent("create") !== earlier) rememberAccount(run);
-      if (!(error instanceof ProviderError && error.code === "RecordsLost")) throw error;
-      const message = causeThen(error.message, END_WAIT_ADVICE);
-      throw new OperationError("retryable", message, { code: "DatabaseExists" });
-    });
-    // Mark the password as applied only if no earlier create can have succeeded. Otherwise, the provider
-    // may have returned that earlier database, which can have a different password.
-    if (password && resource.seenSinceNew && log.uncertainSince === LONG_AGO) {
-      stores.secret.accept({ id: database.id, revision: password.revision });
-    }
-    // If the resource vanished during the create, remember which provider account holds the database.
-    // Cleanup needs the account to verify that the database was deleted.
-    if (resource.removed && log.account === undefined) {
-      log.learnAccount(await accountOf(run, database.id, stores.cache.readAt));
-    }
+    const database = await sendCreate(run, mutation, completeRequest(run, authorized, password), record);
+    markPasswordApplied(run, database.id, password);
+    await rememberAccountIfRemoved(run, database.id);
   };
-  await reportIfSlow(run, (record) => guardedMutation(run, options, (mutation) => send(mutation, record)));
+
+  const isWanted = (ctx: Context) => mayCreate(ctx) && (origin?.isAuthorized(ctx.view) ?? true);
+  const options = { priority: "create", isWanted, readAt: ctx.log.provenNewAt } as const;
+  await reportIfSlow(
+    run,
+    (record) => guardedMutation(run, options, (mutation) => createOnce(mutation, record)),
+  );
 }
 
 /**
@@ -113,6 +101,91 @@ async function checkEarlierCreates(run: OperationRun): Promise<void> {
     "Cannot check whether an earlier request already created the database. Waiting for the provider to " +
       `confirm that the operator's credentials belong to account ${quote(account ?? "")}`,
   );
+}
+
+interface AuthorizedCreate {
+  readonly namespaceUid: string;
+  /** What `spec.restoreFrom` names, if it is set. */
+  readonly origin: Origin | undefined;
+}
+
+/** Checks that the namespace may use the class and the origin, and records the other tenants' data that it skips. */
+async function authorizeCreate(run: OperationRun): Promise<AuthorizedCreate> {
+  const { env, ctx: { object, resource }, signal } = run;
+  const namespace = await authorizeNamespace(env, object, signal);
+  resource.putNamespaceUid(namespace.uid);
+  const origin = await checkOrigin(run, namespace);
+  await recordForeignSkips(run, namespace.uid);
+  return { namespaceUid: namespace.uid, origin };
+}
+
+/** Reads the password for the request. A restored or copied database gets its password later, once it is available. */
+async function initialPassword(run: OperationRun, origin: Origin | undefined): Promise<Password | undefined> {
+  return takesPassword(run.ctx) && origin === undefined ? await readPassword(run) : undefined;
+}
+
+/** Adds to {@linkcode createRequestOf} what does not follow from the resource alone. */
+function completeRequest(
+  { env, stores, ctx }: OperationRun,
+  { namespaceUid, origin }: AuthorizedCreate,
+  password: Password | undefined,
+): CreateRequest {
+  const request = createRequestOf(ctx.object, env.clusterId(), namespaceUid, supportsUndelete(ctx.view));
+  const skipped = skippedTagOf(stores.context());
+  return {
+    ...request,
+    ...versionFallback(stores.context()),
+    ...origin?.request,
+    ...(skipped && { tags: { ...request.tags, [TAG.skipped]: skipped } }),
+    ...(password && { password: password.password }),
+  };
+}
+
+/** Sends the request, with the rules for choosing a database server. */
+function sendCreate(
+  run: OperationRun,
+  mutation: Mutation,
+  request: CreateRequest,
+  record: Placement["record"],
+): Promise<Database> {
+  const { stores, ctx: { object, log } } = run;
+  const earlier = log.sent("create");
+  return mutation.create(request, {
+    refusal: (server) => refusalOf(stores.context().view, server),
+    record,
+    mayBeUndo: mustAwait("failing", object) && incarnationOf(object) === 1,
+    skipped: skipEntries(object),
+  }).catch((error: unknown) => {
+    if (log.sent("create") !== earlier) rememberAccount(run);
+    if (!(error instanceof ProviderError && error.code === "RecordsLost")) throw error;
+    const message = causeThen(error.message, END_WAIT_ADVICE);
+    throw new OperationError("retryable", message, { code: "DatabaseExists" });
+  });
+}
+
+/**
+ * Marks the password as applied, but only if no earlier create can have succeeded. Otherwise, the provider may have
+ * returned that earlier database, which can have a different password.
+ */
+function markPasswordApplied(
+  { stores, ctx }: OperationRun,
+  id: string,
+  password: Password | undefined,
+): void {
+  if (password && ctx.resource.seenSinceNew && ctx.log.uncertainSince === LONG_AGO) {
+    stores.secret.accept({ id, revision: password.revision });
+  }
+}
+
+/**
+ * If the resource vanished during the create, remembers which provider account holds the database. Cleanup needs the
+ * account to verify that the database was deleted.
+ */
+async function rememberAccountIfRemoved(run: OperationRun, id: string): Promise<void> {
+  const { stores, ctx: { resource, log } } = run;
+  if (resource.removed && log.account === undefined) {
+    log.learnAccount(await accountOf(run, id, stores.cache.readAt));
+  }
 }
 
 /**

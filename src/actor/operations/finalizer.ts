@@ -1,5 +1,11 @@
 /**
- * Operations that add and remove the operator's finalizer.
+ * Operations that add and remove the operator's finalizer. Without the finalizer, a deleted resource would vanish at
+ * once, and its database would be an orphan.
+ *
+ * The statechart decides when they run:
+ *
+ * - `Pending.addingFinalizer` in src/statechart/states/pending.ts comes before any create.
+ * - `Deleting.removingFinalizer` in src/statechart/states/deleting.ts comes after the deletion policy was carried out.
  *
  * @module
  */

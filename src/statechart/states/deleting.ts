@@ -1,6 +1,10 @@
 /**
  * Deleting: the resource is terminating. The only way out is Finalized.
  *
+ * The finalizer, which `Pending.addingFinalizer` added before the create, keeps the resource in the cluster meanwhile.
+ * Unless the policy keeps the database, `present` deletes it, and `absent` confirms that it is gone. Only then does
+ * `removingFinalizer` let the resource go, so a crash or an outage delays a deletion but leaks nothing.
+ *
  * @module
  */
 import { ANNOTATION, TAG } from "../../api/constants.ts";
