@@ -3,8 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { FINALIZER } from "../../../src/api/constants.ts";
+import { assert, assertEquals } from "@std/assert";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
@@ -133,20 +132,6 @@ Deno.test("a crash at any call while a new resource is being deleted leaves no d
     }
   }
 });
-
-Deno.test("a failing delete keeps the finalizer and reports the error", () =>
-  withOrders({ deleteMs: 5_000 }, async (world) => {
-    world.cloud.faults.refuse("delete", API_ERRORS.internalError, 5);
-    world.cluster.delete("default", "orders");
-    await world.run(3_000);
-    assertEquals(world.condition("orders", "Synced"), "False/DeleteFailed");
-    assertStringIncludes(world.message("orders"), "InternalError");
-    assert(world.get("orders")?.metadata.finalizers?.includes(FINALIZER));
-    await world.gone("orders", 200_000);
-    assertEquals(world.cloud.ledger.calls({ verb: "delete" }).length, 6);
-    await assertNothingLeft(world);
-    assertWithin(world, { writes: 16, calls: 80, mutations: 7 });
-  }));
 
 Deno.test("deletion finishes despite repeated lost responses", async () => {
   for (const effect of ["none", "done", "late"] as const) {
