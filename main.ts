@@ -1,5 +1,5 @@
 /**
- * The entry point. Run it with `--help` to list the commands.
+ * The entry point. Run it with `--help` to list the commands. To read the source, start with src/README.md.
  *
  * @module
  */

@@ -17,6 +17,7 @@ const filesIn = (folder: string, extension: string) =>
 
 const DOCUMENTS = [
   ...readdirSync(ROOT).filter((name) => name.endsWith(".md")),
+  "src/README.md",
   ...filesIn("deploy", ".md"),
   ...filesIn("docs", ".md"),
 ];
@@ -74,7 +75,7 @@ Deno.test("relative links point to existing files and headings", async () => {
 });
 
 Deno.test("messages, alerts, the chart, the dashboards and comments name existing pages and headings", async () => {
-  await assertAllValid(/\b((?:docs\/[\w/-]+|[A-Z]+)\.md(?:#[\w-]+)?)/g, exists, SOURCES);
+  await assertAllValid(/\b((?:docs\/[\w/-]+|(?:src\/)?[A-Z]+)\.md(?:#[\w-]+)?)/g, exists, SOURCES);
 });
 
 Deno.test("the dashboard's fixed links lead to its views, or to documented paths of its server", async () => {

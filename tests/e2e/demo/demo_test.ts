@@ -7,7 +7,7 @@ import { runTool as runEdb } from "../../../src/demo/tools/edb.ts";
 import { runTool as runLoseServer } from "../../../src/demo/tools/lose_server.ts";
 import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
-import { codeBlocks, read } from "../../docs/support.ts";
+import { blockWith, read } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
 import { type Child, denoArgs, tempDirectory } from "../../unit/cli/support.ts";
@@ -110,12 +110,16 @@ Deno.test("the demo on PostgreSQL, without client programs", async (t) => {
     const main = denoArgs([], ["-A"]).map((arg) => `'${arg}'`).join(" ");
     const prelude = `npx() { shift 4; deno ${main} "$@"; }`;
     const shell = { directory: clone.path, env: shellEnv(), prelude };
-    const [undeletion, restore] = readme.split("Now **drop the table");
-    await runDocument("README.md", undeletion!, shell);
+    await runDocument("README.md", readme, shell);
 
-    // The restore needs client programs, so terminal_test.ts runs it. Here, pasting it must keep the table.
-    const [defineDemo] = /^demo\(\).*/m.exec(readme)!;
-    const script = [prelude, defineDemo, codeBlocks(restore!)[0]!.text].join("\n");
+    // The tutorial's backup needs client programs, so terminal_test.ts runs it. Here, pasting it must keep the table.
+    const tutorial = "docs/tutorials/first-database.md";
+    const script = [
+      prelude,
+      ...(await read(tutorial)).match(/^\w+\(\) .*/gm)!,
+      await blockWith(tutorial, "DROP TABLE", { orders: "notes" }),
+      'demo psql my-database "TABLE notes"',
+    ].join("\n");
     const { stdout } = await run("bash", ["-c", script], { cwd: clone.path, env: shell.env });
     assertStringIncludes(stdout, "still here");
   });

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { HistoryAnswer } from "../../../src/actor/history/types.ts";
 import { linePattern } from "../../docs/run.ts";
-import { codeBlocks, read, readSection } from "../../docs/support.ts";
+import { codeBlocks, read } from "../../docs/support.ts";
 import { denoFlags } from "../../unit/cli/support.ts";
 import { inOrder } from "../support/steps.ts";
 import { folderOf, PERMISSIONS, remainsOf } from "./support.ts";
@@ -58,7 +58,7 @@ async function follow(terminal: Terminal, markdown: string): Promise<void> {
   }
 }
 
-/** Also follows the README's restore, and makes a copy. */
+/** Also makes a copy. */
 async function followTutorial(first: Terminal): Promise<void> {
   await using terminal = await first.openSecond();
   await succeeds(terminal, `stty cols 80; ${SKIP_NPX}; ${HIDE_KUBECTL}`);
@@ -70,7 +70,6 @@ async function followTutorial(first: Terminal): Promise<void> {
 
   await succeeds(terminal, "kubectl wait --for=condition=Ready edb/my-database --timeout=120s");
   await succeeds(terminal, `demo psql my-database "CREATE TABLE notes AS SELECT 'still here' AS note"`);
-  await follow(terminal, (await readSection("README.md", "Try it")).split("Now **drop the table")[1]!);
   await succeeds(terminal, "demo edb copy my-database twin");
   const backup = await succeeds(terminal, "demo edb backup my-database");
   assertMatch(backup, /^Starting +0:0\d$[^]*^✓ Backed up/m);
