@@ -72,7 +72,8 @@ function initialized(build: Build): Promise<string> {
     const password = crypto.randomUUID();
     await Deno.writeTextFile(`${dir}/password`, cheapVerifier(password));
     await chown(dir);
-    await asServer(`${dir}/native/bin/initdb`, ["-D", `${dir}/data`, `--pwfile=${dir}/password`, ...flags]);
+    const initdb = [`${dir}/native/bin/initdb`, "-D", `${dir}/data`, `--pwfile=${dir}/password`, ...flags];
+    await asServer("env", ["TZ=UTC", ...initdb]); // The server would otherwise get this machine's time zone.
     await Deno.writeTextFile(`${dir}/password`, password);
   });
 }

@@ -130,6 +130,8 @@ cause=$(grep -ahE '^(ERROR|FATAL|psql|pg_dump: (error|detail: Error)|pg_restore:
 if grep -aq '^pg_restore: error.* does not exist' restore.log; then
   advice=$(advise_path)
   cause="$cause${advice:+. $advice}"
+elif grep -aqE '^pg_restore: error.* (constraint|unique index|no partition)' restore.log; then
+  cause="$cause${ZONE_NOTICE:+. $ZONE_NOTICE}"
 fi
 code=1
 if gave_way; then

@@ -157,6 +157,8 @@ export interface CopyPlan {
   readonly encoding: string;
   /** The `search_path` that the source gave its owner. Only the load of a backup uses it. */
   readonly searchPath: string;
+  /** Follows the error of a failed constraint, if the load uses another time zone than the source. */
+  readonly zoneNotice: string | undefined;
   /** The role that gets the restored objects. */
   readonly owner: string;
   readonly forcing: Forcing;
@@ -257,6 +259,7 @@ function loadVariables(plan: CopyPlan): Record<string, string> {
     ANALYZE: plan.trial ? "" : "ANALYZE VERBOSE", // Its messages keep the connection busy.
     UNANALYZED,
     ADVISE_PATH,
+    ZONE_NOTICE: plan.zoneNotice ?? "",
   };
 }
 

@@ -13,6 +13,7 @@ import { type Description, encodingFor, type LocaleOptions, searchPathFor } from
 import { compare, type Contents, contentsOf, missingExtensions, wantsTemplate } from "../dump/fidelity.ts";
 import type { CopyPlan } from "../dump/program.ts";
 import { planSharing } from "../dump/sharing.ts";
+import { readTimeZone, timeZoneNotice } from "../dump/time_zone.ts";
 import { sqlState } from "../errors.ts";
 import { createFromTemplate } from "../lifecycle/create.ts";
 import { askToRun } from "../../sql/servers.ts";
@@ -76,6 +77,8 @@ export async function makeStaging(
     isMove ? "moved database" : "restored database",
   );
   const notices = [...source.loadNotices, ...different, ...unshared];
+  const zoneNotice = timeZoneNotice(source.settings, staging.timeZone);
+  if (zoneNotice !== undefined) notices.push(zoneNotice);
   if (staging.isOpen && found.record!.users?.some(({ access }) => access !== "Owner")) {
     const fix = "GRANT ALL ON SCHEMA public TO pg_database_owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC";
     notices.push(
@@ -84,9 +87,10 @@ export async function makeStaging(
     );
   }
   const encoding = encodingFor(source, staging);
-  const searchPath = searchPathFor(source, found.owner);
+  const { owner } = found;
+  const searchPath = searchPathFor(source, owner);
   const { forcing, limitedObjects } = source;
-  return { owner: found.owner, forcing, limitedObjects, encoding, searchPath, skip, sharing, notices };
+  return { owner, forcing, limitedObjects, encoding, searchPath, zoneNotice, skip, sharing, notices };
 }
 
 /** Makes the empty database, from the class's template if that is of use for the source's extensions. */
@@ -155,6 +159,7 @@ async function createEmpty(
   if (obstacle !== undefined) throw cannotRestore(obstacle);
   return await visit(session, found, async (inner) => ({
     ...await contentsOf(inner),
+    timeZone: await readTimeZone(inner),
     isOpen: (await inner.query(OPEN_SCHEMA)).length > 0,
   }), { database: name, isSibling: true });
 }
