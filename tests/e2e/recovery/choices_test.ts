@@ -105,7 +105,7 @@ Deno.test("on a bad day", async (t) => {
     const restore = "restore orders --from=backup/latest";
     assertStringIncludes(await site.refused(`${restore} --version=18 --yes`), "--without-role=unwanted");
     const [, lostLogins] = /do not return.*?: (.*?)\./.exec(await site.edb(`${restore} ${flags}`)) ?? [];
-    assertEquals(lostLogins, "a_member");
+    assertEquals(lostLogins, "a_member, on_database");
     const named = await sql(next, "SELECT DISTINCT pg_get_userbyid(refobjid) AS role FROM pg_shdepend");
     const lost = [...Object.keys(GRANTS), "db_other"].filter((name) =>
       !named.some(({ role }) => role === name)

@@ -9,7 +9,7 @@ import { printable } from "../../classify.ts";
 import { askToRun } from "../../sql/servers.ts";
 import { listed } from "../dump/fidelity.ts";
 import { IS_TENANTS_OWN } from "../dump/sharing.ts";
-import type { Blueprint } from "./source.ts";
+import { type Blueprint, MAX_OTHER_LOGINS } from "./source.ts";
 import { identifier } from "../statements.ts";
 import { cannotRestore } from "../transfer/checks.ts";
 import type { Step } from "../transfer/step.ts";
@@ -26,22 +26,51 @@ const POLICY_RULE = "A role in a policy must exist.";
 export const EXISTING = `SELECT rolname::text AS name, ${IS_TENANTS_OWN("r.oid")} AS "isTenants"
   FROM pg_roles r WHERE rolname = ANY($1)`;
 
-/** Selects those of the roles $1 that have the privileges of one of the roles $2. */
-const MEMBERS = `SELECT DISTINCT r.rolname::text AS name FROM pg_roles r, pg_roles granted
-  WHERE r.rolname = ANY($1) AND granted.rolname = ANY($2) AND pg_has_role(r.oid, granted.oid, 'USAGE')`;
+/** The steps that bring back a login that the operator did not create. */
+export const LOGINS_GUIDE = "docs/tasks/administrator/recover.md#bring-back-an-old-login";
 
-/** Adds a notice about the logins that could connect to the lost database, and cannot connect to the new one. */
-export async function withLostLogins({ session }: Step, source: Blueprint): Promise<Blueprint> {
+/**
+ * Selects those of the roles $1 that may log in, and have the privileges of one of the roles $2. A role from the SQL
+ * of {@linkcode requireRoles} gets its grants back, but may not log in.
+ */
+const ADMITTED_LOGINS = `SELECT DISTINCT r.rolname::text AS name FROM pg_roles r, pg_roles granted
+  WHERE r.rolname = ANY($1) AND granted.rolname = ANY($2) AND pg_has_role(r.oid, granted.oid, 'USAGE')
+    AND r.rolcanlogin AND r.rolconnlimit <> 0 AND coalesce(r.rolvaliduntil > now(), true)`;
+
+/** Adds the {@linkcode loginNotices} for a new database, which gets the grants that the lost one had. */
+export async function withLostLogins(step: Step, source: Blueprint): Promise<Blueprint> {
   const admitted = source.globals.grants.filter(({ privilege }) => privilege === "CONNECT").map(({ role }) =>
     role
   );
-  const returning = await session.query<{ name: string }>(MEMBERS, [source.otherLogins, admitted]);
-  const lost = source.otherLogins.filter((login) => !returning.some(({ name }) => name === login));
-  if (lost.length === 0) return source;
+  return { ...source, notices: [...await loginNotices(step, source, admitted), ...source.notices] };
+}
+
+/**
+ * Says what the lost database's other logins need, if only the `admitted` roles can connect to the recovered one.
+ * There is a notice even if all of them can log in, because none is a member of a newly created owner role.
+ */
+export async function loginNotices(
+  { session }: Step,
+  { otherLogins }: Blueprint,
+  admitted: readonly string[],
+): Promise<string[]> {
+  if (otherLogins.length === 0) return [];
+  const returning = await session.query<{ name: string }>(ADMITTED_LOGINS, [otherLogins, admitted]);
+  const lost = otherLogins.filter((login) => !returning.some(({ name }) => name === login));
+
+  const sentences = [
+    "The backup lacks the passwords and memberships of logins that were created by hand.",
+    `If an application uses such a login, ask an administrator to follow ${LOGINS_GUIDE}.`,
+  ];
+  if (otherLogins.length >= MAX_OTHER_LOGINS) {
+    sentences.push(`The backup lists only ${MAX_OTHER_LOGINS} logins, so its list may be incomplete.`);
+  }
+  // The names come last, because an Event may not have room for all of them.
   const names = lost.map((name) => printable(name)).join(", ");
-  const notice = `These logins do not return, because the operator did not create them: ${names}. ` +
-    "Give their applications a connection Secret, or ask an administrator to restore their access.";
-  return { ...source, notices: [notice, ...source.notices] };
+  if (lost.length > 0) {
+    sentences.push(`These logins do not return, because the operator did not create them: ${names}.`);
+  }
+  return [sentences.join(" ")];
 }
 
 /**

@@ -10,6 +10,7 @@ import { loginName } from "../../sql/names.ts";
 import { checkUsername } from "../../sql/usernames.ts";
 import { GROUPS, isCreated, keyOf } from "../catalog/rows.ts";
 import { type Description, settingsFor } from "../dump/description.ts";
+import { LOGINS_GUIDE } from "../move/needed_roles.ts";
 import { type Blueprint, withOwnerRole } from "../move/source.ts";
 import { cannotRestore } from "../transfer/checks.ts";
 import { Step } from "../transfer/step.ts";
@@ -67,7 +68,8 @@ function withNewRoles(
     otherLogins: [],
     notices: [
       ...source.notices,
-      "The restore point lacks the settings of the users' roles, and all logins that the operator did not create.",
+      "The restore point lacks the settings of the users' roles, and all logins that the operator did not create. " +
+      `If an application uses such a login, ask an administrator to follow ${LOGINS_GUIDE}.`,
     ],
     record: {
       name: tags[TAG.crName] ?? "",
