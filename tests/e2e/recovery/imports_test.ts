@@ -31,7 +31,7 @@ async function importOn(site: Site, server: PostgresServer, other: PostgresServe
 
 /** Returns the logins that a recovery's output names. */
 function lostLogins(output: string): string[] | undefined {
-  return /do not return.*?: (.*?)\./.exec(output)?.[1]!.split(", ");
+  return /do not return.*?: (.*?)\./.exec(output)?.[1]?.split(", ");
 }
 
 /** `web` switches to a role that a policy limits. `migrator` can connect only as a member of the owner role. */

@@ -72,8 +72,7 @@ function initialized(build: Build): Promise<string> {
     const password = crypto.randomUUID();
     await Deno.writeTextFile(`${dir}/password`, cheapVerifier(password));
     await chown(dir);
-    const initdb = [`${dir}/native/bin/initdb`, "-D", `${dir}/data`, `--pwfile=${dir}/password`, ...flags];
-    await asServer("env", ["TZ=UTC", ...initdb]); // The server would otherwise get this machine's time zone.
+    await asServer(`${dir}/native/bin/initdb`, ["-D", `${dir}/data`, `--pwfile=${dir}/password`, ...flags]);
     await Deno.writeTextFile(`${dir}/password`, password);
   });
 }
@@ -214,7 +213,7 @@ async function must(
   args: readonly string[],
   options: Pick<Deno.CommandOptions, "uid" | "gid" | "cwd"> = {},
 ): Promise<string> {
-  const env = { LC_ALL: "C" };
+  const env = { LC_ALL: "C", TZ: "UTC" };
   const { code, stdout, stderr } = await new Deno.Command(command, { args: [...args], env, ...options })
     .output();
   const text = new TextDecoder();
