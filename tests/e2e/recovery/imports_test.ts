@@ -91,6 +91,9 @@ Deno.test("an application with its old login survives the loss of its server", a
 
   await step("the guide frees the names of an empty database and its role", async () => {
     await renameDatabase(refusal);
+    await sql(to, "CREATE ROLE neighbor IN ROLE shop");
+    await assertRejects(() => renameRole(refusal), Error, "Nothing was changed");
+    await sql(to, "DROP ROLE neighbor");
     await renameRole(await refusedName());
   });
 
