@@ -58,6 +58,8 @@ export const ERRORS = {
   userLocked: [1524, 3118, 4151],
   /** The server is out of memory or threads, is offline, refuses the operator's host, or had a network error. */
   unavailable: [1037, 1041, 1043, 1047, 1129, 1130, 1135, 1158, 1159, 1160, 1161, 3032],
+  /** The server has blocked the operator's address after too many unfinished handshakes. */
+  hostBlocked: [1129],
   /** The server has no free connection. */
   full: [1040],
   lockTimeout: [1205],
@@ -123,6 +125,13 @@ export function asProviderError(call: Call, error: unknown): unknown {
   if (isError(error, "unauthorized")) return failure("unauthorized", code, text);
   if (isError(error, "lockTimeout")) {
     return failure("busy", code, `${text} (to find the lock, see docs/reference/mysql.md#limits)`);
+  }
+  if (isError(error, "hostBlocked")) {
+    return failure(
+      "rejected",
+      code,
+      `${text} (see docs/tasks/administrator/repair.md#mysql-blocks-the-operator)`,
+    );
   }
   const hint = isError(error, "forbidden")
     ? " (an administrator must check the grants in docs/reference/mysql.md#set-up-the-servers)"

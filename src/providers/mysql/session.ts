@@ -14,7 +14,8 @@ import { Semaphore } from "../../util/semaphore.ts";
 import { type LoginCredentials, ProviderError } from "../provider.ts";
 import { type Call, IDLE_SECONDS, POOL_IDLE_MS, POOL_SIZE, statementMs } from "../sql/call.ts";
 import type { KeptConnection } from "../sql/kept_connection.ts";
-import { tlsOptions } from "../sql/tls.ts";
+import { requiresTls, tlsOptions } from "../sql/tls.ts";
+import type { TlsOptions } from "./driver.ts";
 import { type ERRORS, isError, isStatementError } from "./errors.ts";
 
 /** The size of the pool. `connectAs` opens one more connection. */
@@ -103,8 +104,7 @@ export class Session {
 export class ServerPool {
   /** Whether the latest connection uses TLS. */
   encrypted: boolean | undefined;
-  /** The pools with and without TLS. */
-  readonly #pools = new Map<boolean, Pool>();
+  #pool: Pool | undefined;
   /** For each connection that has been set up, the value that `#generation` had then. */
   readonly #configured = new WeakMap<object, number>();
   #generation = 0;
@@ -139,7 +139,7 @@ export class ServerPool {
     tls = false,
   ): Promise<boolean> {
     // Use TLS if the operator's own connections do, and plaintext if they do not. That prevents a downgrade
-    // to plaintext, and avoids an aborted handshake with a server that offers no TLS.
+    // to plaintext.
     let { sslmode } = this.address;
     if (this.encrypted === false) sslmode = tls ? "require" : "disable";
     const pool = new ServerPool({ ...this.address, ...credentials, sslmode }, this.options);
@@ -162,7 +162,7 @@ export class ServerPool {
     this.#closed = true;
     await Promise.allSettled(this.#running);
     await this.kept?.release();
-    await Promise.allSettled(this.#pools.values().map((pool) => pool.end()));
+    await Promise.allSettled([this.#pool?.end()]);
     for (const socket of this.#sockets) socket.destroy();
   }
 
@@ -195,46 +195,42 @@ export class ServerPool {
   }
 
   /**
-   * Returns a connection. `allow` and `prefer` fall back to plaintext only if the server offers no TLS and
-   * the previous connection did not use it. A sudden loss of TLS could be a downgrade attack.
+   * `allow` and `prefer` accept a server that offers no TLS, unless an earlier connection has used TLS. A sudden loss
+   * of TLS could be a downgrade attack.
    */
-  async #connect(): Promise<PoolConnection> {
-    const { sslmode } = this.address;
-    // If the server offered no TLS, try TLS again only after all connections have closed. Each attempt aborts
-    // a handshake, and MySQL blocks a host that aborts too many.
-    const declined = this.encrypted === false && this.#sockets.size > 0;
-    try {
-      return await this.#acquire(sslmode !== "disable" && !declined);
-    } catch (error) {
-      const optional = (sslmode === "allow" || sslmode === "prefer") && this.encrypted !== true;
-      if (!optional || (error as { code?: string }).code !== "HANDSHAKE_NO_SSL_SUPPORT") throw error;
-      return await this.#acquire(false);
-    }
+  #allowsPlaintext(): boolean {
+    return !requiresTls(this.address.sslmode) && this.encrypted !== true;
   }
 
-  async #acquire(tls: boolean): Promise<PoolConnection> {
+  async #connect(): Promise<PoolConnection> {
     const mysql = await import("./driver.ts");
     if (this.#closed) throw new Error("the connection pool is closed");
-    if (!this.#pools.has(tls)) this.#pools.set(tls, this.#open(mysql.createPool, tls));
-    const connection = await this.#pools.get(tls)!.getConnection();
-    this.encrypted = tls;
-    if ((this.#configured.get(connection.connection) ?? this.#generation) === this.#generation) {
-      return connection;
+    this.#pool ??= this.#open(mysql.createPool);
+    const connection = await this.#pool.getConnection();
+    const encrypted = mysql.isEncrypted(connection);
+
+    // The pool can still hold connections from before the server offered TLS, or from before `renew`.
+    const predatesTls = this.encrypted === true && !encrypted;
+    const generation = this.#configured.get(connection.connection) ?? this.#generation;
+    if (predatesTls || generation !== this.#generation) {
+      connection.destroy();
+      return await this.#connect();
     }
-    connection.destroy();
-    return await this.#acquire(tls);
+    this.encrypted = encrypted;
+    return connection;
   }
 
-  #open(create: typeof createPool, tls: boolean): Pool {
-    const { host, port, user, password = "", connectMs } = this.address;
-    const ssl = tlsOptions(this.address) as SslOptions;
+  #open(create: typeof createPool): Pool {
+    const { host, port, user, password = "", connectMs, sslmode } = this.address;
+    const ssl: TlsOptions = { ...tlsOptions(this.address), isOptional: () => this.#allowsPlaintext() };
     const pool = create({
       host,
       port,
       user,
       password,
+      ...(sslmode === "disable" ? {} : { ssl: ssl as SslOptions }),
       // Without TLS, the driver must fetch the server's RSA key to encrypt the password.
-      ...(tls ? { ssl } : { allowPublicKeyRetrieval: true }),
+      allowPublicKeyRetrieval: true,
       stream: () => this.#socket(),
       flags: ["-LOCAL_FILES"],
       disableEval: true,

@@ -10,5 +10,6 @@ import "./dumps.ts";
 import "./undelete.ts";
 import "./ownership.ts";
 import "./servers.ts";
+import "./blocked_hosts.ts";
 import "./managed.ts";
 import "./operator.ts";

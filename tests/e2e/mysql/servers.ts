@@ -12,7 +12,7 @@ import {
   listAll,
 } from "../../support/provider_calls.ts";
 import { selfSigned } from "../../support/self_signed.ts";
-import { connect, startMysql } from "../support/mysql.ts";
+import { connect, type MysqlServer, startMysql } from "../support/mysql.ts";
 import type { Database } from "../../../src/providers/provider.ts";
 import { backgroundPid, isRunning, runOrThrow } from "../support/process.ts";
 import {
@@ -192,20 +192,38 @@ Deno.test("a forged version 1 certificate is refused before the login, also on a
   }
 });
 
+/** Makes MySQL load a certificate. If the file is missing, the server stops offering TLS. */
+function useCertificate({ sql, dir }: MysqlServer, file: string) {
+  return sql(`SET GLOBAL ssl_cert = '${dir}/${file}'; ALTER INSTANCE RELOAD TLS NO ROLLBACK ON ERROR`);
+}
+
 Deno.test("mysql: the default sslmode does not fall back to plaintext after it has used TLS", async () => {
   await using f = await fixture("mysql");
   await using provider = providerOn(f.server.url());
   const { id, access } = await provider.create(f.request(), CALL);
-  const useCertificate = (file: string) =>
-    f.server.sql(
-      `SET GLOBAL ssl_cert = '${f.server.dir}/${file}'; ALTER INSTANCE RELOAD TLS NO ROLLBACK ON ERROR`,
-    );
-  await useCertificate("missing.crt");
+  await useCertificate(f.server, "missing.crt");
   // Concurrent reads make the pool open new connections.
   const outcomes = await Promise.all([1, 2, 3].map(() => classOf(provider.get(id, CALL))));
-  await useCertificate("server.crt");
+  await useCertificate(f.server, "server.crt");
   assert(outcomes.includes("retryable"), outcomes.join());
   assertEquals((await provider.get(id, CALL)).access, access);
+});
+
+Deno.test("mysql: the default sslmode stops using plaintext connections once the server offers TLS", async () => {
+  const server = await emptyServer("mysql");
+  await using provider = providerOn(server.url());
+  await useCertificate(server, "missing.crt");
+  const request = createRequest({ engine: "mysql", version: server.version });
+  const { id } = await provider.create(request, CALL).finally(() => useCertificate(server, "server.crt"));
+  const sessions = async () =>
+    (await server.sql("SELECT id AS n FROM information_schema.processlist WHERE user = 'edb_operator'"))
+      .map(({ n }) => n);
+  const plaintext = await sessions();
+  assert(plaintext.length > 0);
+  await eventually("the plaintext connections are closed", async () => {
+    await Promise.all(Array.from({ length: 10 }, () => provider.get(id, CALL)));
+    return !(await sessions()).some((session) => plaintext.includes(session));
+  });
 });
 
 /** Returns whether the database's user can log in without TLS. */

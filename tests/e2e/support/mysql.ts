@@ -83,7 +83,9 @@ export async function startMysql(engine: Engine, extra: readonly string[] = []) 
     ...commonFlags(dir),
     ...[`--port=${port}`, `--socket=${socketPath}`, "--skip-log-bin", "--performance-schema=OFF"],
     ...[`--ssl-cert=${dir}/server.crt`, `--ssl-key=${dir}/server.key`, "--bind-address=127.0.0.1,127.0.0.2"],
-    ...["--skip-name-resolve", ...(engine === "mysql" ? ["--mysqlx=OFF"] : [])],
+    // On MySQL, a later flag cannot undo this one.
+    ...(extra.includes("--skip-name-resolve=OFF") ? [] : ["--skip-name-resolve"]),
+    ...(engine === "mysql" ? ["--mysqlx=OFF"] : []),
   ];
   /** Runs statements as the administrator. */
   const sql = async (text: string) => {
