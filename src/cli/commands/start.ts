@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { OPERATOR_NAME } from "../../api/constants.ts";
 import { bucketOpener } from "../../backups/open_bucket.ts";
 import type { Logger } from "../../telemetry/log.ts";
-import { type ClusterConfig, loadClusterConfig } from "../../kube/config/load.ts";
+import { API_SERVICE_HOST, type ClusterConfig, loadClusterConfig } from "../../kube/config/load.ts";
 import { LocalJobs } from "../../kube/local_jobs/jobs.ts";
 import { createProvider } from "../../providers/index.ts";
 import { createShorthandProvider } from "../flags/provider.ts";
@@ -17,6 +17,7 @@ import type { StartOptions } from "../flags/start.ts";
 /** Runs the operator until the signal aborts. Rejects if the configuration is invalid. */
 export async function runStart(options: StartOptions, environment: HostEnvironment): Promise<void> {
   const { clock, random, log } = environment;
+  if (Deno.env.get("KUBERNETES_SERVICE_HOST")) exemptApiServerFromProxy();
   const config = await loadClusterConfig({ clock, kubeconfig: options.kubeconfig, context: options.context });
   logConfiguration(options, config, log);
 
@@ -43,6 +44,16 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
       ? { namespace: options.leaseNamespace ?? ownNamespace, name: options.leaseName }
       : undefined,
   }, environment);
+}
+
+/**
+ * Other pods reach the API server by its IP address, so a company's NO_PROXY often lacks the name that the operator
+ * uses. The proxy cannot resolve that name. Deno has no option to bypass a proxy, but reads the variables for each
+ * new HTTP client, and prefers the uppercase name.
+ */
+function exemptApiServerFromProxy(): void {
+  const exempt = Deno.env.get("NO_PROXY") ?? Deno.env.get("no_proxy");
+  Deno.env.set("NO_PROXY", exempt ? `${exempt},${API_SERVICE_HOST}` : API_SERVICE_HOST);
 }
 
 /** Logs the settings whose consequences the user may not expect. */

@@ -18,7 +18,9 @@ export { ConfigError, type TlsMaterial } from "./files.ts";
  */
 export const SERVICE_ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-const API_SERVICE = "kubernetes.default.svc:443";
+/** The name under which the Helm chart makes the operator reach the API server. */
+export const API_SERVICE_HOST = "kubernetes.default.svc";
+const API_SERVICE = `${API_SERVICE_HOST}:443`;
 
 /** The connection settings for one cluster. */
 export interface ClusterConfig {

@@ -24,6 +24,7 @@ import { read } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
 import { selfSigned } from "../../support/self_signed.ts";
 import { CliFixture, DATABASES } from "./fixture.ts";
+import { Child } from "./support.ts";
 
 /** Runs a command in this process. */
 async function cli(line: string) {
@@ -360,4 +361,23 @@ Deno.test("With --http-auth and TLS", async (t) => {
   });
 
   assertNotMatch(operator.lines.join(), /stolen|outage|scraper|PRIVATE/, "a secret was logged");
+});
+
+Deno.test("in a pod, the API server's name joins the hosts that bypass the proxy", async () => {
+  // The name does not resolve here, so each process stops at its missing kubeconfig, and prints the variable.
+  const print = '--preload=data:text/javascript,onunload=()=>console.log(Deno.env.get("NO_PROXY"))';
+  const pod = { KUBERNETES_SERVICE_HOST: "kubernetes.default.svc" };
+  for (
+    const [env, expected] of [
+      [{ ...pod, NO_PROXY: "10.96.0.0/12", no_proxy: "ignored" }, "10.96.0.0/12,kubernetes.default.svc"],
+      [{ ...pod, no_proxy: "minio" }, "minio,kubernetes.default.svc"],
+      [{ NO_PROXY: "minio" }, "minio"],
+    ] as const
+  ) {
+    await using child = new Child(["start", "--provider=none"], ["--allow-env", "--allow-read", print], {
+      env,
+    });
+    await child.code();
+    assertEquals(child.out.trim(), expected, child.err);
+  }
 });
