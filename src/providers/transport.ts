@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { messageOf } from "../util/text.ts";
 
 /** The part of `fetch` that providers use. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
@@ -45,5 +46,14 @@ export function innermostReason(error: unknown): string {
   for (let depth = 0; innermost instanceof Error && innermost.cause instanceof Error && depth < 5; depth++) {
     innermost = innermost.cause;
   }
-  return innermost instanceof Error ? innermost.message : "unknown error";
+  return innermost instanceof Error ? messageOf(innermost) : "unknown error";
+}
+
+/**
+ * Returns why the connection of a `fetch` failed, or `undefined` for any other error, which could quote a header.
+ * The text omits the URL, the local port and the time of a certificate's check, so it is the same on each attempt.
+ */
+export function connectionFailure(error: unknown): string | undefined {
+  const reason = /: client error \(\w+\): (.+)/.exec(innermostReason(error))?.[1];
+  return reason?.replace(/: verification time .*/, "");
 }

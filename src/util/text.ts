@@ -36,6 +36,11 @@ export function truncateText(text: string, max: number): string {
 /** Returns the message of any thrown value. Never throws. */
 export function messageOf(error: unknown): string {
   try {
+    // If a host has several addresses, a failed connection has one error for each, and no message of its own.
+    // DNS can rotate the addresses, so they are sorted to keep a status stable.
+    if (error instanceof AggregateError && error.message === "") {
+      return error.errors.map(messageOf).sort().join(", ");
+    }
     return String(error instanceof Error ? error.message : error);
   } catch {
     return "unprintable error";

@@ -15,7 +15,7 @@ import { SDK_SETTINGS } from "../../providers/aws/sdk_settings.ts";
 import { readConfigFile } from "../../providers/files.ts";
 import { InvalidResponseError } from "../../providers/response_body.ts";
 import type { ProviderError } from "../../providers/provider.ts";
-import { createTransport } from "../../providers/transport.ts";
+import { connectionFailure, createTransport } from "../../providers/transport.ts";
 import type { Clock } from "../../util/clock.ts";
 import { isObject, tryParseJson } from "../../util/json.ts";
 import { messageOf } from "../../util/text.ts";
@@ -158,10 +158,11 @@ export class Sts {
         TOKEN_CODES.includes(code),
       );
     }
+    const why = connectionFailure(error) ?? code ?? "HTTP error";
     return new BucketError(
       "unavailable",
-      `The operator got no keys for the bucket from ${sts} (${code ?? "HTTP error"}). ` +
-        "An administrator must check that server, its certificate, any NetworkPolicy, and the operator's AWS_ENDPOINT_URL_STS.",
+      `The operator got no keys for the bucket from ${sts} (${why}). ` +
+        "An administrator must check that server, its certificate, any proxy or NetworkPolicy, and the operator's AWS_ENDPOINT_URL_STS.",
     );
   }
 }

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { connectionFailure } from "../../providers/transport.ts";
 import { messageOf } from "../../util/text.ts";
 import { DeadlineError } from "../../util/wait.ts";
 import { BucketError } from "../bucket.ts";
@@ -49,8 +50,9 @@ function unanswered(cause: unknown): [string, string] {
   if (cause instanceof Error && /invalid peer certificate/.test(cause.message + messageOf(cause.cause))) {
     return ["has a certificate that cannot be verified", `check ca.crt and AWS_ENDPOINT_URL ${SECRET}`];
   }
-  const problem = cause instanceof DeadlineError ? "did not answer in time" : "cannot be reached";
-  return [problem, `check the S3 server, any NetworkPolicy, and AWS_ENDPOINT_URL ${SECRET}`];
+  const why = connectionFailure(cause) ?? "the request was not completed";
+  const problem = cause instanceof DeadlineError ? "did not answer in time" : `cannot be reached (${why})`;
+  return [problem, `check the S3 server, any proxy or NetworkPolicy, and AWS_ENDPOINT_URL ${SECRET}`];
 }
 
 function answered(cause: unknown, action: string, location: S3Location): [string, string] {

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { messageOf } from "../../util/text.ts";
 import { DeadlineError } from "../../util/wait.ts";
 import { lostResponseClass, printable } from "../classify.ts";
 import { type Database, movedTo, ProviderError, type ProviderErrorClass, TIMED_OUT } from "../provider.ts";
@@ -128,7 +129,7 @@ export function asProviderError(call: Call, error: unknown): unknown {
     const code = state === QUERY_CANCELED ? TIMED_OUT : state;
     return new ProviderError(ended ? lost : errorClass, text, { code, cause: error });
   }
-  const why = error instanceof Error ? printable(error.message, 160) : "unknown error";
+  const why = printable(messageOf(error), 160);
   const what = call.sent ? "connection lost" : "cannot connect";
   return new ProviderError(lost, `${what} (${why})`, {
     code: call.sent ? "ConnectionLost" : "Unreachable",

@@ -172,6 +172,11 @@ Deno.test("a bucket in S3", async (t) => {
     await assertFails(bucket.delete("new.age", signal), "unavailable", "s3:DeleteObject");
   });
 
+  await t.step("a failed connection names its cause", async () => {
+    using closed = await open(url, { ...secret, AWS_ENDPOINT_URL: "http://127.0.0.1:2" });
+    await assertFails(closed.list("", signal), "unavailable", "Connection refused");
+  });
+
   await t.step("only PutObject and CreateMultipartUpload ask for server-side encryption", async () => {
     using encrypting = await open(url, secret, { algorithm: "AES256" });
     await encrypting.write("e/manifest.age", 1, signal);

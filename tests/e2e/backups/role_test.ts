@@ -233,7 +233,7 @@ async function hostileSecret({ storage, sts, env, ...w }: World) {
 
   // The API server has a certificate of the Secret's CA. A request that it answered would count as refused.
   const { ca, url: AWS_ENDPOINT_URL_STS } = w.rig.kube;
-  await assertRejects(() => list({ "ca.crt": ca }, { AWS_ENDPOINT_URL_STS }), BucketError, "Unreachable");
+  await assertRejects(() => list({ "ca.crt": ca }, { AWS_ENDPOINT_URL_STS }), BucketError, "UnknownIssuer");
 
   const { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY } = storage.secret;
   const sent = storage.requests.length;

@@ -1,9 +1,12 @@
-import { assertEquals, assertThrows } from "@std/assert";
+import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { connect } from "node:net";
 import { parseServers, POSTGRES_URL } from "../../../src/api/server_list.ts";
+import { asProviderError as asMysqlError } from "../../../src/providers/mysql/errors.ts";
 import { asProviderError } from "../../../src/providers/postgres/errors.ts";
 import { type CreateRequest, ProviderError } from "../../../src/providers/provider.ts";
-import type { Call } from "../../../src/providers/sql/call.ts";
+import { Call } from "../../../src/providers/sql/call.ts";
 import { listPage } from "../../../src/providers/sql/list.ts";
 import { ServerSet, SqlServer } from "../../../src/providers/sql/servers.ts";
 import { tlsOptions } from "../../../src/providers/sql/tls.ts";
@@ -175,6 +178,20 @@ Deno.test("a database on an unreachable or unlisted server is never reported as 
   assertEquals((await find("b")).address.host, "b");
   const unlisted = await failure(find("c"));
   assertEquals([unlisted.errorClass, unlisted.code], ["retryable", "UnknownServer"]);
+});
+
+Deno.test("a failed connection to a host with two addresses names its cause, whatever their order", async () => {
+  const addresses = ["127.0.0.1", "127.0.0.2"].map((address) => ({ address, family: 4 }));
+  for (const convert of [asProviderError, asMysqlError]) {
+    const messageFor = async (found: typeof addresses) => {
+      const socket = connect({ host: "db", port: 2, lookup: (_host, _options, done) => done(null, found) });
+      const [error] = await once(socket, "error");
+      return (convert(new Call("info", CALL.signal), error) as ProviderError).message;
+    };
+    const message = await messageFor(addresses);
+    assertStringIncludes(message, "ECONNREFUSED");
+    assertEquals(await messageFor(addresses.toReversed()), message);
+  }
 });
 
 Deno.test("a call to a hanging server ends before its timeout, and later calls do not wait", async () => {
