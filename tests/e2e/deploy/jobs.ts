@@ -14,7 +14,7 @@ import { accountKubeconfig } from "../support/account.ts";
 import { CHART, exampleValues, findKind, type Manifest, renderChart } from "../support/helm.ts";
 import { JOB_NAMESPACE, NAME, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
-import { post } from "./support.ts";
+import { allowedVerbs, post } from "./support.ts";
 
 const CORE = `/api/v1/namespaces/${JOB_NAMESPACE}`;
 const JOBS = `/apis/batch/v1/namespaces/${JOB_NAMESPACE}/jobs`;
@@ -222,6 +222,9 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
         createJobs(operator.transport, namespace).start(request("stray"), options),
         "forbidden",
       );
+      // The start would also fail if only the Job's Secret were refused.
+      const target = { group: "batch", resource: "jobs", namespace };
+      assertEquals(await allowedVerbs(kube, `${SYSTEM}:${NAME}`, target), []);
     }
     const annotations = { "kubernetes.io/service-account.name": "default" };
     const metadata = { namespace: JOB_NAMESPACE, name: "token", annotations };

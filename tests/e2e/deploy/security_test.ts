@@ -17,7 +17,7 @@ import {
 import { classManifest } from "../support/namespace.ts";
 import { apply, conditionOf, fastCloud, manifest, read } from "../support/operator.ts";
 import { copyJobSteps } from "./jobs.ts";
-import { assertSecretWritesAreLimited, client } from "./support.ts";
+import { allowedVerbs, assertSecretWritesAreLimited, client, READS, WRITES } from "./support.ts";
 import { until } from "../support/namespace.ts";
 
 Deno.test("default Helm installation", async (t) => {
@@ -69,16 +69,30 @@ Deno.test("default Helm installation", async (t) => {
       status: { providerId: "stolen" },
     });
     assertEquals(JSON.parse(created).status?.providerId, undefined);
-    for (
-      const command of [
-        'patch edb orders -n team-a --subresource=status --type=merge -p {"status":{"providerId":"stolen"}}',
-        "get externaldatabaseclasses",
-        "get externaldatabaseclass production",
-        "delete externaldatabaseclass production",
-        "create --raw /apis/crd.my.domain/v1/externaldatabaseclasses -f /dev/null",
-        "get edb -n team-b",
-      ]
-    ) assertStringIncludes((await tenant.run(command)).stderr, "Forbidden", command);
+
+    // A refused command proves little: `kubectl patch` first sends a `get`, and stops if that is refused.
+    const allowed = (target: object) =>
+      allowedVerbs(kube, "team-a:default", { group: "crd.my.domain", ...target });
+    const own = { resource: "externaldatabases", namespace: "team-a" };
+    assertEquals(await allowed(own), [...READS, ...WRITES]);
+    assertEquals(await allowed({ ...own, subresource: "status" }), []);
+    assertEquals(await allowed({ ...own, namespace: "team-b" }), []);
+    assertEquals(await allowed({ resource: "externaldatabaseclasses" }), []);
+  });
+
+  await t.step("even in the whole cluster, a viewer only reads, and an editor changes no class", async () => {
+    const allowed = (role: string, resource: string, subresource = "") =>
+      allowedVerbs(kube, `team-a:${role}`, { group: "crd.my.domain", resource, subresource });
+    for (const role of ["view", "edit"]) {
+      await admin.ok(
+        `create clusterrolebinding all-${role} --clusterrole=externaldatabase-${role} --serviceaccount=team-a:${role}`,
+      );
+      await until("the binding applies", async () => (await allowed(role, "externaldatabases")).length > 0);
+      assertEquals(await allowed(role, "externaldatabaseclasses", "status"), []);
+    }
+    assertEquals(await allowed("view", "externaldatabases"), READS);
+    assertEquals(await allowed("view", "externaldatabaseclasses"), READS);
+    assertEquals(await allowed("edit", "externaldatabaseclasses"), []);
   });
 
   await t.step("IDs and endpoints are reachable only by port-forward", async () => {

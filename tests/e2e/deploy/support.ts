@@ -19,6 +19,21 @@ export async function post(kube: Kube, path: string, object: Manifest, headers =
   return body;
 }
 
+export const READS = ["get", "list", "watch"];
+export const WRITES = ["create", "update", "patch", "delete", "deletecollection"];
+
+/** Asks the API server what the ServiceAccount `NAMESPACE:NAME` may do with the resource attributes in `target`. */
+export async function allowedVerbs(kube: Kube, account: string, target: object): Promise<string[]> {
+  const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
+  const headers = { "Impersonate-User": `system:serviceaccount:${account}` };
+  const allowed = [];
+  for (const verb of [...READS, ...WRITES]) {
+    const { status } = await post(kube, path, { spec: { resourceAttributes: { ...target, verb } } }, headers);
+    if (status.allowed) allowed.push(verb);
+  }
+  return allowed;
+}
+
 /** Returns the Helm and kubectl commands of a page. */
 export function documentedCommands(page: string): string[] {
   const lines = Deno.readTextFileSync(`${ROOT}${page}`).replaceAll("\\\n", "").split("\n");

@@ -6,6 +6,7 @@
  */
 import { assertEquals } from "@std/assert";
 import { accountKubeconfig } from "../support/account.ts";
+import { READS, WRITES } from "../deploy/support.ts";
 import { installCrd } from "../support/crd.ts";
 import { applyAll, renderRbac, succeeds } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
@@ -56,7 +57,8 @@ Deno.test("only the groups in access.classReaders can read classes, and they can
   assertEquals(await can("developers", "list"), false);
   await install("--set=access.classReaders={developers}");
   await until("developers can list classes", () => can("developers", "list"));
-  assertEquals([await can("developers", "patch"), await can("others", "list")], [false, false]);
+  for (const verb of WRITES) assertEquals(await can("developers", verb), false, verb);
+  for (const verb of READS) assertEquals(await can("others", verb), false, verb);
 });
 
 Deno.test("tenant isolation", async (t) => {

@@ -137,8 +137,11 @@ Deno.test("kubectl edb", async (t) => {
       assertMatch(text, row);
     }
     assertNotMatch(text, /[^\P{Cc}\n]|^Ready: forged/mu);
-    fails(await edb(`connect orders --context=viewer -n=${namespace}`), /Forbidden/);
-    fails(await edb(`rotate orders --context=viewer --namespace=${namespace}`), /Forbidden/);
+    fails(
+      await edb(`connect orders --context=viewer -n=${namespace}`),
+      /Forbidden.*cannot get resource "secrets"/,
+    );
+    fails(await edb(`rotate orders --context=viewer --namespace=${namespace}`), /Forbidden.*cannot patch/);
     fails(await edb("status orders --context=viewer"), /Forbidden.*"default"/);
   });
 
