@@ -46,6 +46,16 @@ Deno.test("the operator's pod", async (t) => {
     });
   }
 
+  await t.step("starts behind a proxy whose exceptions lack the API server's name", async () => {
+    const proxy = [
+      { name: "HTTPS_PROXY", value: "http://127.0.0.1:2" },
+      { name: "NO_PROXY", value: "10.0.0.0/8,svc.cluster.local" },
+    ];
+    await using pod = await start({}, { env: [...spec.containers[0].env, ...proxy] });
+    await pod.ready();
+    await assertStopsCleanly(pod);
+  });
+
   // The signal must arrive at a known point of the startup, so a file of the program is replaced by one that hangs.
   const hang = 'console.log("hanging"); await new Promise(() => setInterval(() => {}, 60_000));';
   await admin.ok(`apply -n ${SYSTEM} -f -`, {

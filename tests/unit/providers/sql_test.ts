@@ -181,7 +181,7 @@ Deno.test("a database on an unreachable or unlisted server is never reported as 
 });
 
 Deno.test("a failed connection to a host with two addresses names its cause, whatever their order", async () => {
-  const addresses = ["127.0.0.1", "127.0.0.2"].map((address) => ({ address, family: 4 }));
+  const addresses = [{ address: "127.0.0.1", family: 4 }, { address: "::1", family: 6 }];
   for (const convert of [asProviderError, asMysqlError]) {
     const messageFor = async (found: typeof addresses) => {
       const socket = connect({ host: "db", port: 2, lookup: (_host, _options, done) => done(null, found) });
