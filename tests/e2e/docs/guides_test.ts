@@ -21,12 +21,15 @@ import {
   erase,
   manageUsers,
   MIGRATION,
+  ORDERS,
   Reader,
+  resize,
   startEmpty,
   troubleshoot,
 } from "./reader.ts";
 
 const DELETE = "docs/tasks/developer/delete.md";
+const RESIZE = "docs/tasks/developer/resize-and-upgrade.md";
 const TROUBLESHOOT = "docs/tasks/developer/troubleshoot.md";
 
 /** Copies the sources to a temporary directory, and returns a shell there that has the plugin. */
@@ -102,6 +105,16 @@ Deno.test("the guides for administrators work on real clusters", async (t) => {
     await create(first, "orders", { deletionProtection: false });
     await follow(DELETE, "Keep a final snapshot");
     assertEquals(cloud.snapshots().map(({ name }) => name.startsWith("default-orders-")), [true]);
+  });
+  await step("a cloud instance is resized and upgraded in place", async () => {
+    const { spec, status } = await create(first, "orders");
+    await Deno.mkdir(dirname(`${directory}/${ORDERS}`));
+    await Deno.writeTextFile(`${directory}/${ORDERS}`, JSON.stringify(manifest("default", "orders", spec)));
+    const reader = new Reader({ directory, env: { ...baseEnv, KUBECONFIG: first.kubeconfig } });
+    await resize(reader);
+    await reader.follow(RESIZE, "Upgrade a cloud instance");
+    const { sizeGb, version, state } = cloud.databases().find(({ id }) => id === status?.providerId)!;
+    assertEquals([sizeGb, version, state], [50, "17", "Available"]);
   });
   await step("uninstalling keeps all databases and removes the operator", async () => {
     const before = databases();

@@ -7,6 +7,7 @@ import { run } from "../support/process.ts";
 
 const CREATE = "docs/tasks/developer/create-and-connect.md";
 const USERS = "docs/tasks/developer/users-and-passwords.md";
+const RESIZE = "docs/tasks/developer/resize-and-upgrade.md";
 const TROUBLESHOOT = "docs/tasks/developer/troubleshoot.md";
 const DELETE = "docs/tasks/developer/delete.md";
 const GET_BACK = "docs/tasks/developer/get-data-back.md";
@@ -136,6 +137,12 @@ export async function manageUsers(reader: Reader): Promise<void> {
   assertEquals([await logsIn(await reader.secret()), await logsIn(others)], [true, false]);
   await reader.apply(ORDERS, "spec: {passwordSecretRef: null}");
   await reader.run("kubectl delete secret orders-password");
+}
+
+/** Checks that the provider has the new size as soon as the guide's commands end. */
+export async function resize(reader: Reader): Promise<void> {
+  await reader.follow(RESIZE, "Resize a database");
+  assertEquals(await reader.run("kubectl get edb orders -o=jsonpath={.status.observed.sizeGb}"), "50");
 }
 
 /** Pauses and abandons the database, and takes it back. */

@@ -28,6 +28,7 @@ import {
   manageUsers,
   ORDERS,
   Reader,
+  resize,
   startEmpty,
   troubleshoot,
 } from "./reader.ts";
@@ -213,6 +214,10 @@ Deno.test("the administrator's and the developer's guides work one after another
     await developer.follow(COPY, "Copy with a manifest");
     assertEquals(await sql(server, "SELECT 1 FROM pg_database WHERE datname ~ 'pr_123'"), []);
   });
+  await step("resize", async () => {
+    await resize(developer);
+    await developer.assertHasRow();
+  });
   await step("add a user and rotate passwords", () => manageUsers(developer));
   await step("erase the database, its replaced data and its copy", async () => {
     const { status } = JSON.parse(await developer.run("kubectl get edb orders -o json"));
@@ -245,7 +250,8 @@ Deno.test("the administrator's and the developer's guides work one after another
   await step("move one database, drain the first server, and remove it", async () => {
     await reader.query("CREATE TABLE moved AS SELECT 7");
     await reader.follow(MOVE, "Measure the downtime");
-    await reader.follow(MOVE, "Move one database");
+    // The guide to upgrades sends developers to this section.
+    await developer.follow(MOVE, "Move one database");
     await reader.query("DROP TABLE moved");
     await reader.follow(GET_BACK, "A table was dropped", await newest(reader, "Moved"));
     await reader.run("kubectl delete edb billing");
