@@ -27,6 +27,17 @@ const QUESTIONS = [
   ["What happens if a copy fails halfway?", "transfer", "Creating"],
 ] as const;
 
+const STATELY_SECTION = [
+  "## Open the chart in Stately's editor",
+  "Write the chart to a file, as code that the editor can import:",
+  "```shell\ndeno task -q statechart --format stately > /tmp/machine.js\n```",
+  "Then open [the editor](https://stately.ai/editor), create a machine, and import the file's contents as code. " +
+  "To get one of the two child machines instead, add `--state transfer` or `--state connectionSecret`.",
+  "Each operation is one state, as in the diagrams above. The code names the guards, actions and operations, but does not implement them. " +
+  "In a simulation, you therefore send the [events](#events) yourself.",
+  "A test reads this code with Stately's parser, `@xstate/machine-extractor`. The hosted editor has not been tried.",
+];
+
 /** The path and generator of each SVG file. */
 export const STATECHART_DIAGRAMS = [
   ...allDiagrams().map((diagram) => ({
@@ -50,6 +61,7 @@ export function statechartPage(): string {
     "Each `ExternalDatabase` has an actor that runs this statechart. `status.state` holds its top-level state. " +
       "`deno task statechart` prints the overview, and `--state Deleting` opens one state. " +
       "`--format json` prints a configuration for XState's `createMachine`, with guards, actions and actors by name. " +
+      "You can also [open the chart in Stately's editor](#open-the-chart-in-statelys-editor). " +
       "The bold arrows of each diagram are its normal path. The dashboard shows the same diagrams with live data.",
     "## Five stories",
     "Each picture is generated from a run of the operator against the mock cloud, which has no logins. " +
@@ -72,6 +84,7 @@ export function statechartPage(): string {
       `${path.includes(".") ? "###" : "##"} ${path}`,
       `![${description}](../images/${fileOf(path)})`,
     ]),
+    ...STATELY_SECTION,
     "## Transitions",
     table(["From", "To", "Event [guard]"], transitionRows()),
     "## Events",
