@@ -29,7 +29,7 @@ async function helpOf(command: string): Promise<string> {
 export async function flagsPage(): Promise<string> {
   const sections = await Promise.all(
     Object.entries(COMMAND_FLAGS).map(async ([name, flags]) => {
-      const about = /^Usage: .*\n\n([^]*?)\n\n/.exec(await helpOf(name))?.[1] ?? "";
+      const about = /^Usage: .*\n\n([^]*?)\n\n/m.exec(await helpOf(name))?.[1] ?? "";
       return [
         `## ${name}`,
         `\`deno task ${name}\`: ${about.replaceAll("\n", " ")}.`,

@@ -18,6 +18,8 @@ export interface Flag {
   readonly value?: string;
   /** One line for `--help`. */
   readonly description: string;
+  /** The heading under which `--help` lists the flag. See {@linkcode inGroup}. */
+  readonly group?: string;
   /** The default value as it would be typed on the command line. */
   readonly default?: string;
   /** The accepted values. If `parse` is set, it must reject all others. */
@@ -33,10 +35,15 @@ export function envName(name: string): string {
   return `EDB_${name.toUpperCase().replaceAll("-", "_")}`;
 }
 
+/** Puts flags under one heading in `--help`. */
+export function inGroup(group: string, flags: readonly Flag[]): Flag[] {
+  return flags.map((flag) => ({ ...flag, group }));
+}
+
 /** Adds `flags` to `command`; read the values back with {@linkcode readFlags}. */
 export function addFlags(command: Command, flags: readonly Flag[]): void {
   for (const flag of flags) {
-    for (const option of toOptions(flag)) command.addOption(option);
+    for (const option of toOptions(flag)) command.addOption(option.helpGroup(`${flag.group ?? "Options"}:`));
   }
 }
 

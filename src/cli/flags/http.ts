@@ -40,7 +40,8 @@ export const HTTP_FLAGS: readonly Flag[] = [
     value: "name",
     choices: ["none", "kubernetes"],
     default: "none",
-    description: "none: /metrics is open; kubernetes: it needs a token",
+    description:
+      "how to authenticate requests for /metrics: none admits everyone, and kubernetes requires a bearer token that RBAC allows to get that path",
   },
   {
     name: "tls-cert-file",

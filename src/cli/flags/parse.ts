@@ -17,6 +17,10 @@ import { STATECHART_FLAGS, type StatechartOptions } from "./statechart.ts";
 /** The exit code for an invalid command line. */
 export const EXIT_USAGE = 2;
 
+const START_EXAMPLE = `Example: run with mock databases, against the cluster in your kubeconfig
+  deno task start --provider simulated --missing-grace-period 5s
+`;
+
 const DEMO_TOOLS_HELP = `
 While the demo is running, use these commands in another terminal:
   demo kubectl COMMAND ...                      run get, describe, apply, patch, annotate, label, delete or wait
@@ -95,7 +99,8 @@ export async function parseCommandLine(
   };
 
   const toOptions = (values: StartFlags) => toStartOptions(values, options);
-  define("start", "run the operator against a cluster", START_FLAGS, toOptions);
+  define("start", "run the operator against a cluster", START_FLAGS, toOptions)
+    .addHelpText("before", START_EXAMPLE);
   define("demo", "run the operator locally with an embedded Kubernetes API and sample databases", DEMO_FLAGS)
     .addHelpText("after", DEMO_TOOLS_HELP)
     .showHelpAfterError(`Run demo --help to see the flags.\n${DEMO_TOOLS_HELP}`);

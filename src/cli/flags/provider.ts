@@ -34,7 +34,7 @@ export const PROVIDER_FLAGS: readonly Flag[] = [
     default: "none",
     parse: providerName,
     description:
-      "provider of an in-memory class of that name, which applies if the cluster has no default class",
+      "where to create databases if the cluster has no default class: simulated keeps mock databases in memory, and http calls the API at --cloud-url",
   },
   {
     name: "cloud-url",

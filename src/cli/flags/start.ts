@@ -7,7 +7,7 @@ import type { ListenAddress } from "../../util/address.ts";
 import type { PodSettings } from "../../kube/jobs_port.ts";
 import type { LogLevel } from "../../telemetry/log.ts";
 import { DEFAULT_MISSING_GRACE, DEFAULT_POLL_INTERVAL } from "../../resource/view.ts";
-import type { Flag } from "./flag.ts";
+import { type Flag, inGroup } from "./flag.ts";
 import { HTTP_FLAGS, type HttpOptions, LISTEN_FLAG, toKeyPairFiles } from "./http.ts";
 import {
   PROVIDER_FLAGS,
@@ -87,9 +87,7 @@ const POLL_INTERVAL: Flag = {
   description: "how often to check each database for drift",
 };
 
-/** Flags of `start`. */
-export const START_FLAGS: readonly Flag[] = [
-  ...PROVIDER_FLAGS,
+const CLUSTER_FLAGS: readonly Flag[] = [
   {
     name: "kubeconfig",
     value: "file",
@@ -112,6 +110,16 @@ export const START_FLAGS: readonly Flag[] = [
       "default namespace for the credentials Secrets of classes (default: the pod's namespace, or default outside a cluster)",
   },
   {
+    name: "cluster-id",
+    value: "id",
+    parse: clusterIdentity,
+    description:
+      "ID that identifies this cluster in database tags (default: the UID of the kube-system namespace)",
+  },
+];
+
+const JOB_FLAGS: readonly Flag[] = [
+  {
     name: "job-namespace",
     value: "name",
     parse: dnsLabel,
@@ -122,13 +130,16 @@ export const START_FLAGS: readonly Flag[] = [
     value: "json",
     parse: podSettings,
     description:
-      "image, placement, resources and other settings of those Jobs' pods, as in the Helm value jobs",
+      "settings for the pods that transfer PostgreSQL data, such as image, resources and nodeSelector; the Helm chart sets this flag from its jobs.* values",
   },
   {
     name: "local-jobs",
     description:
-      "run those Jobs as child processes, with this machine's PostgreSQL client programs; not in a pod",
+      "transfer PostgreSQL data with this machine's pg_dump and pg_restore instead of Kubernetes Jobs; only for an operator that runs outside the cluster",
   },
+];
+
+const CALL_FLAGS: readonly Flag[] = [
   { ...POLL_INTERVAL, default: DEFAULT_POLL_INTERVAL },
   {
     name: "cache-ttl",
@@ -168,7 +179,9 @@ export const START_FLAGS: readonly Flag[] = [
     parse: durationBetween("1s", "10m"),
     description: "timeout for each provider call",
   },
-  ...HTTP_FLAGS,
+];
+
+const LEADER_FLAGS: readonly Flag[] = [
   {
     name: "leader-elect",
     description: "enable leader election (default: true in a pod, otherwise false)",
@@ -186,15 +199,20 @@ export const START_FLAGS: readonly Flag[] = [
     parse: dnsName,
     description: "name of the leader election Lease",
   },
-  {
-    name: "cluster-id",
-    value: "id",
-    parse: clusterIdentity,
-    description:
-      "ID that identifies this cluster in database tags (default: the UID of the kube-system namespace)",
-  },
-  { ...LOG_FORMAT, description: "log format (default: text on a terminal, otherwise json)" },
-  { ...LOG_LEVEL, default: "info" },
+];
+
+/** Flags of `start`. */
+export const START_FLAGS: readonly Flag[] = [
+  ...inGroup("Trying the operator without a class", PROVIDER_FLAGS),
+  ...inGroup("Cluster", CLUSTER_FLAGS),
+  ...inGroup("Jobs for PostgreSQL backups, restores, copies and moves", JOB_FLAGS),
+  ...inGroup("Polling and provider calls", CALL_FLAGS),
+  ...inGroup("Dashboard, metrics and health probes", HTTP_FLAGS),
+  ...inGroup("Leader election", LEADER_FLAGS),
+  ...inGroup("Logging", [
+    { ...LOG_FORMAT, description: "log format (default: text on a terminal, otherwise json)" },
+    { ...LOG_LEVEL, default: "info" },
+  ]),
 ];
 
 /** Flags of `demo`. */

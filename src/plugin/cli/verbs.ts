@@ -25,8 +25,13 @@ export interface VerbDefinition {
 const LONG = "12h";
 
 const OUTPUT = { "-o, --output <FORMAT>": "print the result as json" };
-const WITHOUT_ROLE = { "--without-role <ROLE>": "load the backup without this missing role (repeatable)" };
-const OWNER_CHANGE = { "--allow-owner-change": "go on even if views then bypass row-level security" };
+const WITHOUT_ROLE = {
+  "--without-role <ROLE>": "skip the backup's grants to this role, which the server lacks (repeatable)",
+};
+const OWNER_CHANGE = {
+  "--allow-owner-change":
+    "give all views and routines to the database's owner, even if they then bypass row-level security",
+};
 const SWITCH_FLAGS = {
   "--restart": "afterward, restart the workloads that use the Secrets",
   "-y, --yes": "do not ask for confirmation",
@@ -134,7 +139,8 @@ const DEFINITIONS = {
     operands: ["<CLASS>"],
     flags: {
       "--version <MAJOR>": "recover to this major version",
-      "--ignore-cluster <ID>": "disregard this cluster in this run (repeatable)",
+      "--ignore-cluster <ID>":
+        "choose backups without those of this other Kubernetes cluster, even if its data is newer (repeatable)",
       ...WITHOUT_ROLE,
       ...SWITCH_FLAGS,
     },
