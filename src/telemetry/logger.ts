@@ -114,10 +114,29 @@ function jsonLine(time: string, level: LogLevel, message: string, fields: readon
   return safeJson(line);
 }
 
+/** Formats a line for people: first the resource, then what happened, and then the fields that add to that. */
 function textLine(time: string, level: LogLevel, message: string, fields: readonly Field[]): string {
-  let line = `${time} ${level.toUpperCase().padEnd(5)} ${escape(sanitize(message))}`;
-  for (const [key, value] of fields) line += ` ${escape(key)}=${textValue(value)}`;
-  return line;
+  const { code, namespace, name, from, to, reason } = Object.fromEntries(fields);
+  const parts = [time, level.toUpperCase().padEnd(5)];
+  const omitted: string[] = [];
+
+  if (namespace && name) {
+    parts.push(textValue(`${namespace}/${name}`));
+    omitted.push("namespace", "name");
+  }
+
+  if (code === "Transition") {
+    // A new actor has no previous state.
+    parts.push(escape(from ? `${from} → ${to}` : `→ ${to}`));
+    omitted.push("code", "uid", "from", "to");
+    if (!from) omitted.push("event", "durationMs");
+    if (!reason || reason === from || reason === to) omitted.push("reason");
+  } else {
+    parts.push(escape(sanitize(message)));
+  }
+
+  const details = fields.filter(([key]) => !omitted.includes(key));
+  return [...parts, ...details.map(([key, value]) => `${escape(key)}=${textValue(value)}`)].join(" ");
 }
 
 function textValue(value: Value): string {

@@ -35,6 +35,7 @@ import { createMetrics } from "../../telemetry/prometheus.ts";
 import { readOperator } from "./metrics.ts";
 import { fleetView } from "../../dashboard/server/operator/view.ts";
 import type { HttpOptions } from "../flags/http.ts";
+import type { LogOptions } from "../flags/start.ts";
 import { listenOn } from "./listen.ts";
 import { secureHttp } from "./secure_http.ts";
 import { checkLiveness, checkReadiness } from "./probes.ts";
@@ -58,6 +59,7 @@ export interface HostOptions extends Omit<OperatorSettings, "ratePerSecond">, Pa
   readonly jobPod?: PodSettings | undefined;
   /** The Lease for leader election. Without it, leader election is disabled. */
   readonly lease?: { readonly namespace: string; readonly name: string } | undefined;
+  readonly logFormat?: LogOptions["logFormat"];
   /** Observes every actor through XState's inspection API. */
   readonly inspect?: OperatorDeps["inspect"];
 }
@@ -94,10 +96,17 @@ function onceConnected(
   return () => clock.clearTimeout(timer);
 }
 
+/** Returns the fields of the two startup lines. A JSON line stands alone, but a person reads both text lines. */
+function startupFields({ config, provider, logFormat, dashboard }: HostOptions, url: string) {
+  const target = { cluster: config.source, provider: provider?.name };
+  if (logFormat !== "text") return { connecting: { ...target, url }, started: { ...target, url } };
+  return { connecting: target, started: dashboard === false ? { url } : { dashboard: url } };
+}
+
 /** Runs until the signal aborts. Rejects if the address is in use, leadership is lost or etcd is restored. */
 export async function hostOperator(options: HostOptions, environment: HostEnvironment): Promise<void> {
   const { clock, random, log, signal, onListen, tracing } = environment;
-  const { config, provider, identity, lease, jobNamespace, jobPod } = options;
+  const { config, identity, lease, jobNamespace, jobPod } = options;
   const loop = startLoopMonitor(clock);
   const metrics = createMetrics({ loop, lostLogLines: log.lost, version: project.version });
   const transport = new Transport({ config, clock, metrics, tracing });
@@ -159,10 +168,10 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
           }),
       }));
     const url = `${secure.pair === undefined ? "http" : "https"}://${hostOf(server.address)}`;
-    const fields = { cluster: config.source, provider: provider?.name, url };
-    log.log("info", "Connecting to the cluster", { code: "OperatorConnecting", ...fields });
+    const { connecting, started } = startupFields(options, url);
+    log.log("info", "Connecting to the cluster", { code: "OperatorConnecting", ...connecting });
     const cancelAnnouncement = onceConnected(leader, clock, () => {
-      log.log("info", "The operator has started", { code: "OperatorStarted", ...fields });
+      log.log("info", "The operator has started", { code: "OperatorStarted", ...started });
     });
     try {
       metrics.attach(() => readOperator(operator, leader.phase, clock));

@@ -152,7 +152,8 @@ Deno.test("Without a class, start gives advice once, and the README's flags foll
       30_000,
       50,
     );
-    assertEquals(operator.lines.filter((line) => line.includes(flags)).length, 1);
+    const [providerFlag] = /--provider \w+/.exec(flags)!;
+    assertEquals(operator.lines.filter((line) => line.includes(providerFlag)).length, 1);
   }
   await using operator = await start(`--kubeconfig ${fixture.kubeconfig} ${flags}`);
   await eventually(
@@ -381,3 +382,20 @@ Deno.test("in a pod, the API server's name joins the hosts that bypass the proxy
     assertEquals(child.out.trim(), expected, child.err);
   }
 });
+
+const ADDRESS_FIELDS = {
+  "--log-format text": "dashboard",
+  "--log-format text --no-dashboard": "url",
+  "--log-format json": "url",
+};
+for (const [flags, field] of Object.entries(ADDRESS_FIELDS)) {
+  Deno.test(`With ${flags}, start logs its address as ${field}`, async () => {
+    await using fixture = await CliFixture.open();
+    await using operator = await start(`--kubeconfig ${fixture.kubeconfig} ${flags}`);
+    await eventually("the operator has started", () => operator.logged("OperatorStarted"), 30_000, 50);
+    assertStringIncludes(
+      operator.lines.find((line) => line.includes("OperatorStarted"))!,
+      `"${field}":"http`,
+    );
+  });
+}

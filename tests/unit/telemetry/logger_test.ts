@@ -43,15 +43,24 @@ Deno.test("JSON and text lines have a fixed field order", () => {
   );
   assertEquals(
     one("text", "transition", TRANSITION),
-    "2026-11-29T19:46:00.005Z INFO  transition namespace=shop name=orders uid=u-1 from=Creating to=Available " +
+    "2026-11-29T19:46:00.005Z INFO  shop/orders transition uid=u-1 from=Creating to=Available " +
       "event=observed reason=Available durationMs=12 attempt=2\n",
   );
+});
+
+Deno.test("a transition in text begins with the resource and its states, and repeats nothing", () => {
+  const line = (fields: LogFields) =>
+    one("text", "Transition", { ...TRANSITION, code: "Transition", attempt: undefined, ...fields }).split(
+      "INFO  ",
+    )[1];
+  assertEquals(line({}), "shop/orders Creating → Available event=observed durationMs=12\n");
+  assertEquals(line({ from: "", to: "Pending", reason: "Paused" }), "shop/orders → Pending reason=Paused\n");
 });
 
 Deno.test("escapes newlines and terminal control characters", () => {
   const evil = "a\nb\r\u001b[2J\u0085c\u2028d\u202ee\u0000\ufeff";
   for (const format of ["json", "text"] as const) {
-    const line = one(format, evil, { reason: evil, [evil]: "x" });
+    const line = one(format, evil, { namespace: evil, name: evil, reason: evil, [evil]: "x" });
     // deno-lint-ignore no-control-regex
     assertNotMatch(line.slice(0, -1), /[\u0000-\u001f\u007f-\u009f\u2028-\u202e\ufeff]/);
     assert(line.endsWith("\n"));
