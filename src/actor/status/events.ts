@@ -13,7 +13,7 @@ import type { Context } from "../../resource/context.ts";
 import { isServerNewer } from "../../resource/model/drift.ts";
 import { wasAdopted } from "../../resource/model/policies.ts";
 import { isObserveOnly, requestedId, specProblem } from "../../resource/model/spec.ts";
-import { presentDatabase } from "../../resource/queries/observation.ts";
+import { isDeleteRequested, presentDatabase } from "../../resource/queries/observation.ts";
 import { unusedPredecessors } from "../../resource/queries/skips.ts";
 import type { Reason } from "../../resource/vocabulary.ts";
 import { quote, quoteAll } from "../../util/text.ts";
@@ -263,6 +263,9 @@ export function reportFinalizerRemoved(
 
 function releaseNote(cause: ReleaseCause, id: string | undefined, ctx: Context): string {
   if (id === undefined && cause === "deleted") return "This resource owns no database.";
+  if (id !== undefined && cause === "deleted" && !isDeleteRequested(ctx)) {
+    return `Database ${quote(id)} was already gone, so there was nothing to delete.`;
+  }
   if (!kept(cause, ctx)) {
     const quotedId = quote(id ?? "");
     return `Cannot retain database ${quotedId} because it is missing or being deleted at the provider.`;

@@ -283,7 +283,8 @@ function doubtCondition(ctx: Context): ConditionValue {
       return no(
         "Deleting",
         `Database ${quotedId(ctx)} is missing, but the operator did not delete it. ` +
-          "Waiting for the grace period (--missing-grace-period) in case the database reappears.",
+          `Waiting for the grace period of ${formatDuration(view.missingGraceMs)} ` +
+          "(--missing-grace-period) in case the database reappears.",
       );
     case "account": {
       if (isOtherAccount(view, expectedAccount(ctx))) return accountConflict(view, expectedAccount(ctx));

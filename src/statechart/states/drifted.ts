@@ -382,8 +382,8 @@ function lossAdvice(ctx: Context): string {
       `${newDatabaseText(object)}.`;
   }
   if (recreationWaitMs(ctx) === 0) {
-    return "If it is still missing after the grace period, the operator creates " +
-      `${newDatabaseText(object)}, unless you set spec.onMissing to Report.`;
+    return `If it is still missing after the grace period of ${formatDuration(view.missingGraceMs)}, ` +
+      `the operator creates ${newDatabaseText(object)}, unless you set spec.onMissing to Report.`;
   }
   const losses = recentRecreateCount(object.status, view.wallNow);
   return `Recreation is delayed because the database keeps disappearing (recent recreations: ${losses}). ` +

@@ -16,6 +16,7 @@ Deno.test("a deletion that the provider finishes at once waits for no timer", ()
   withOrders({ deleteMs: 0, latencyMs: 5, readLagMs: 0 }, async (world) => {
     await world.delete("orders", 200, 10);
     assertEquals(world.cloud.databases(), []);
+    assertStringIncludes(world.events.at(-1)!.note, "Deleted database");
   }));
 
 for (const [latencyMs, before] of [[10, "kube.patchStatus"], [1_100, "kube.get"]] as const) {
@@ -181,7 +182,9 @@ Deno.test("an absence that the operator did not request keeps the finalizer for 
     world.cluster.delete("default", "orders");
     await world.run(295_000);
     assertEquals(world.get("orders")?.metadata.finalizers, [FINALIZER]);
+    assertStringIncludes(world.message("orders", "Synced"), "5m", "the whole period, and no countdown");
     await world.gone("orders", 30_000);
+    assertStringIncludes(world.events.at(-1)!.note, "already gone");
   }));
 
 Deno.test("deletion waits for the mutation in flight and prevents further creates and updates", async () => {
