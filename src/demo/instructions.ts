@@ -24,7 +24,8 @@ const MAX_ROWS = 20;
 export function introduction(endpoints: DemoEndpoints, { postgres, fallbackReason }: DemoCloud): string {
   const { api, kubeconfig, dashboard, cloud, tokenFile } = endpoints;
   const databases = postgres !== undefined
-    ? `The class "demo" has two PostgreSQL ${postgres.version} servers, and "simulated" a mock cloud.`
+    ? `The class "demo" has two PostgreSQL ${postgres.version} servers, and "simulated" a mock cloud.\n` +
+      "For a mock MySQL database, set spec.className to simulated."
     : `The databases are simulated${fallbackReason === undefined ? "" : ` (${fallbackReason})`}.`;
   return `ExternalDatabase operator demo. ${databases}
 

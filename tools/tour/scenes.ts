@@ -54,6 +54,9 @@ async function loseId(stage: Stage): Promise<void> {
   await stage.eraseStatus(MY_DB, "providerId");
 
   say("We start the operator again. It recognizes the database by its tags, which name the resource.");
+  say(
+    "Until the operator has read its classes and reached the cloud, the actor waits in Pending.suspended.",
+  );
   const creates = stage.countCalls(({ verb }) => verb === "create");
   stage.follow(MY_DB);
   await stage.startOperator();

@@ -11,7 +11,7 @@ export const HEALTH = {
   down: { key: "down", rank: 0, label: "Unavailable", tone: "danger" },
   unchecked: { key: "unchecked", rank: 1, label: "Cannot be checked", tone: "danger" },
   replaced: { key: "replaced", rank: 2, label: "Replaced", tone: "danger" },
-  blocked: { key: "blocked", rank: 3, label: "Blocked", tone: "warning" },
+  blocked: { key: "blocked", rank: 3, label: "Stalled", tone: "warning" },
   warning: { key: "warning", rank: 4, label: "Warning", tone: "warning" },
   waiting: { key: "waiting", rank: 5, label: "In progress", tone: "neutral" },
   ready: { key: "ready", rank: 6, label: "Ready", tone: "success" },
@@ -33,12 +33,13 @@ export function healthOf(row: FleetRow): Health {
 }
 
 /** Returns what stops a resource whose state would otherwise suggest progress. */
-export function standstillOf(row: FleetRow): "Blocked" | "Paused" | undefined {
+export function standstillOf(row: FleetRow): "Paused" | "Suspended" | "Stalled" | undefined {
   if (row.state === "Available" || (row.state === "Drifted" && row.synced?.reason !== "UpdateFailed")) {
     return undefined;
   }
   if (row.synced?.reason === "Paused") return "Paused";
-  return row.attention && needsUserAction(row.synced?.reason ?? row.reason) ? "Blocked" : undefined;
+  if (!row.attention || !needsUserAction(row.synced?.reason ?? row.reason)) return undefined;
+  return row.detail?.startsWith(`${row.state}.suspended`) ? "Suspended" : "Stalled";
 }
 
 /** Whether a person should look at a database with this health. */

@@ -32,12 +32,14 @@ export function healthFields(database: ExternalDatabase): Field[] {
     fields.push(["", "The operator has not seen the current spec yet. If this lasts, ask an administrator."]);
   }
   for (const { type, status, reason, message } of unmet) {
+    // The database may never be created, so a pending backup would be an empty promise.
+    if (reason === "BackupPending" && state === "Pending") continue;
     fields.push([`${type}:`, `${status} (${reason})`]);
     // Ready and Synced often have the same cause.
     if (!fields.some(([, text]) => text === message)) fields.push(["", message]);
   }
-  const isBlocked = state !== "Available" && conditions.some(({ type }) => type === "Stalled");
-  fields.push(["State:", isBlocked ? `${state} (blocked)` : state]);
+  const isStalled = state !== "Available" && conditions.some(({ type }) => type === "Stalled");
+  fields.push(["State:", isStalled ? `${state} (stalled)` : state]);
   for (const { type } of met) if (type !== "WithinQuota") fields.push([`${type}:`, "True"]);
   return fields;
 }

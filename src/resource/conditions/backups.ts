@@ -34,7 +34,7 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
   }
   const pending = unknown(
     "BackupPending",
-    "The first backup starts when the database is available and has its turn.",
+    "There is no backup. A backup needs an available database, and a turn on its server.",
   );
   const facts = backupFacts(ctx);
   if (facts === undefined) return stored ?? pending;

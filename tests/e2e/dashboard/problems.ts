@@ -195,7 +195,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
   await step("a blocked database shows no progress and no connect command", async () => {
     await createDatabase("taken", { databaseName: "archive" });
     await page.goto(`${operator.url}/databases/default/taken`);
-    await waitForText(page, "Blocked", ".status-line");
+    await waitForText(page, "Stalled", ".status-line");
     assertNotMatch(await textOf(page, ".actor"), /Next action/);
     assertEquals(await textOf(page, ".summary .command"), "");
   });

@@ -1,10 +1,10 @@
 /** `kubectl edb status` fits one screen, and leads with what is wrong. @module */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { status } from "../../../src/plugin/commands/status.ts";
 import { wrap } from "../../../src/plugin/terminal/wrap.ts";
 import { runPlugin } from "../../support/plugin.ts";
-import { DAY } from "../backups/backup_rig.ts";
+import { backupTest, DAY } from "../backups/backup_rig.ts";
 import { lossTest } from "../recovery/loss_rig.ts";
 
 lossTest("the status of a database with two weeks of backups fits one screen", async (rig) => {
@@ -28,6 +28,13 @@ lossTest("the status of a lost database leads with the cause, and with a command
   assertMatch(problems, /^Name:.*\nReady: +False \(AwaitingRecovery\)/);
   await runPlugin(rig.world, restore, `${/"kubectl edb restore (.*?)"/.exec(problems)![1]} --yes`);
   await rig.world.available("orders");
+});
+
+backupTest("the status of a resource that cannot get a database promises no backup", {}, async (rig) => {
+  rig.create("orders", { extensions: ["unknown"] });
+  await rig.world.run(60_000);
+  assertEquals(rig.world.get("orders")?.status?.state, "Pending");
+  assertNotMatch(await runPlugin(rig.world, status, "orders"), /BackedUp/);
 });
 
 Deno.test("a wrapped message keeps its SQL on one line", () => {

@@ -105,6 +105,14 @@ Deno.test("the chart links each state to the filtered list, and an opened state 
   assertStringIncludes(await show("/?state=Drifted&detail=Drifted.spec"), "2 of 3");
 });
 
+Deno.test("the list calls a suspended resource by the name of its state", async () => {
+  const synced = { status: "False", reason: "InvalidSpec" } as const;
+  fleet([
+    sampleRow({ state: "Pending", detail: "Pending.suspended", ready: "False", attention: true, synced }),
+  ]);
+  assertStringIncludes(await show("/"), "Pending (suspended)");
+});
+
 Deno.test("a choice that has its own diagram counts and highlights the states drawn there", async () => {
   const row = sampleRow({ state: "Deleting", detail: "Deleting.blocked" });
   fleet([row]);
