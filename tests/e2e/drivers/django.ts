@@ -1,6 +1,7 @@
 /** A Django application that keeps serving while its passwords are rotated and its tables are migrated. */
 import { assert, assertNotEquals, assertRejects } from "@std/assert";
 import { SECRET_ANNOTATION } from "../../../src/api/constants.ts";
+import { blockWith } from "../../docs/support.ts";
 import { SECRETS } from "../providers/cluster.ts";
 import { isRunning, runOrThrow, startBackground, stopBackground } from "../support/process.ts";
 import { PYTHON_ENV } from "../support/python.ts";
@@ -88,4 +89,25 @@ export async function rotateUnderDjango(engine: Engine): Promise<void> {
   }
   const denied = engine === "postgres" ? "must be owner" : "command denied";
   await assertRejects(() => manage(current.web, "migrate sessions zero"), Error, denied);
+
+  await cluster.create("scratch");
+  await runDjangoTests(dir, (await cluster.secret("scratch"))["uri"]!);
+}
+
+/** Runs a test in a second database, with the guide's settings. */
+async function runDjangoTests(dir: string, uri: string): Promise<void> {
+  const settings = await blockWith("docs/tasks/developer/create-and-connect.md", "SCRATCH_URL");
+  await Deno.writeTextFile(
+    `${dir}/settings.py`,
+    `import os, dj_database_url\nINSTALLED_APPS = ["django.contrib.sessions"]\n${settings}`,
+  );
+  await Deno.writeTextFile(
+    `${dir}/checks.py`,
+    `from django.contrib.sessions.models import Session
+from django.test import TestCase
+class Sessions(TestCase):
+    def test_empty(self): self.assertEqual(Session.objects.count(), 0)`,
+  );
+  const args = ["-m", "django", "test", "checks", "--keepdb", "--settings=settings"];
+  await runOrThrow(await python(), args, { cwd: dir, env: { ...PYTHON_ENV, SCRATCH_URL: uri } });
 }
