@@ -15,6 +15,9 @@ import { type ChosenName, usernameTaken } from "../sql/usernames.ts";
 /** SQLSTATE of a statement timeout. */
 export const QUERY_CANCELED = "57014";
 
+/** The SQLSTATE for a missing privilege. */
+export const FORBIDDEN = "42501";
+
 /** Returns the SQLSTATE of a server error, or `undefined` for any other error. */
 export function sqlState(error: unknown): string | undefined {
   if (!(error instanceof Error) || !("severity" in error) || !("code" in error)) return undefined;

@@ -5,9 +5,9 @@ import { eventually } from "../../support/eventually.ts";
 import { ALTERNATE, enable } from "../../support/logins.ts";
 import { assertRejected, CALL, classOf, failure, listAll } from "../../support/provider_calls.ts";
 import { dropImport } from "../support/imports.ts";
-import { fixIn } from "../support/managed.ts";
+import { cureFor, fixIn } from "../support/managed.ts";
 import { runOrThrow } from "../support/process.ts";
-import { pasteAdvice, pasteCure } from "./paste.ts";
+import { paste, pasteAdvice, pasteCure } from "./paste.ts";
 import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
 import { conflictOf } from "../../../src/resource/model/database.ts";
@@ -434,4 +434,45 @@ Deno.test("healthy and locked databases survive pg_dumpall, and are absent until
   await after.undelete.purge(locked.id, { owner: locked.owner }, CALL);
   await after.delete(live.id, CALL);
   assertEquals(await leftovers(restored), []);
+});
+
+Deno.test("a forgotten replication slot causes a warning, also after a deletion, and stays", async () => {
+  await using server = await newServer(18);
+  await sql(server, "ALTER SYSTEM SET wal_level = logical");
+  await server.halt();
+  await server.start();
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  const { id, owner, database } = await newTenant(server, provider);
+  const warnings = async () => (await provider.info(CALL)).warnings!;
+  const awaitWarnings = (count: number) =>
+    eventually(`${count} warnings`, async () => (await warnings()).length === count);
+  await sql(server, "SELECT pg_create_logical_replication_slot('orders_slot', 'pgoutput')", { database });
+  await sql(server, "SELECT pg_create_logical_replication_slot('unmanaged', 'pgoutput')");
+  await sql(server, "SELECT pg_create_physical_replication_slot('standby', true)");
+  assertEquals(await warnings(), []);
+
+  // Each switch skips the rest of a 16 MiB segment.
+  await sql(
+    server,
+    "SELECT pg_logical_emit_message(false, '', ''), pg_switch_wal() FROM generate_series(1, 66)",
+  );
+  const [warning = ""] = await warnings();
+  assertStringIncludes(warning, "orders_slot");
+  await provider.undelete.lock(id, { owner, windowSeconds: WEEK }, CALL);
+  assertEquals(await warnings(), [warning]);
+  await newTenant(server, provider);
+
+  await sql(server, "REVOKE SELECT ON pg_replication_slots FROM PUBLIC", STORE);
+  assertEquals(await warnings(), []);
+  await sql(server, "GRANT SELECT ON pg_replication_slots TO PUBLIC", STORE);
+
+  const follow = async (words: string) => paste(server, await cureFor(warning, words));
+  await follow("max_slot_wal_keep_size");
+  await awaitWarnings(0);
+  await paste(server, "ALTER SYSTEM RESET max_slot_wal_keep_size; SELECT pg_catalog.pg_reload_conf()");
+  await awaitWarnings(1);
+
+  assertEquals((await follow("slot_name")).map((row) => row.split("|")[0]), ["orders_slot", "unmanaged"]);
+  await follow("pg_drop_replication_slot");
+  assertEquals(await warnings(), []);
 });

@@ -1,5 +1,5 @@
 /** Runs `DROP DATABASE`. The caller decides whether the database may be dropped. @module */
-import { isContended, sqlState } from "../errors.ts";
+import { FORBIDDEN, isContended, sqlState } from "../errors.ts";
 import type { Session } from "../session.ts";
 import {
   dropDatabase,
@@ -9,8 +9,6 @@ import {
   endTenantSessions,
 } from "../statements.ts";
 
-/** SQLSTATE insufficient_privilege. */
-const FORBIDDEN = "42501";
 /** SQLSTATE object_in_use. */
 const IN_USE = "55006";
 

@@ -12,6 +12,7 @@ import { type Locale, localeOf } from "../settings.ts";
 import { identifier } from "../statements.ts";
 import { closeTemplate, collationProblem, triggerProblem } from "../catalog/template.ts";
 import { versionOf } from "../catalog/versions.ts";
+import { forgottenSlotWarnings } from "./replication_slots.ts";
 
 /**
  * The first minor versions in which a login keeps the role from `ALTER ROLE … SET role`. In the release of
@@ -72,7 +73,10 @@ export async function checkServer(
     `other logins cannot read. Ask an administrator to upgrade to ${major}.${MINIMUM_MINOR[major]} or later.`;
   return {
     setupProblem: problems.filter(Boolean).join(" ") || undefined,
-    warnings: minor < (MINIMUM_MINOR[major] ?? 0) ? [outdated] : [],
+    warnings: [
+      ...(minor < (MINIMUM_MINOR[major] ?? 0) ? [outdated] : []),
+      ...await forgottenSlotWarnings(session),
+    ],
   };
 }
 
