@@ -263,6 +263,9 @@ const internalStatusSchema = z.object({
   server: z.string().max(64).optional().describe(
     "Identity of the server that was sent the create request. Set only until providerId is.",
   ),
+  groupsWithoutRights: z.array(z.string().max(63)).max(2).optional().describe(
+    "The roles of users whose lost rights have been reported in a Warning.",
+  ),
   wasReady: z.boolean().optional().describe("True if the resource has ever been Ready."),
   observeOnly: z.boolean().optional().describe(
     "True if this resource has only observed the database and has never modified or tagged it.",

@@ -283,6 +283,11 @@ export interface Configuration {
    * those that wait for a password after an undelete, a recovery or a change of their access.
    */
   readonly knownUsers?: readonly string[] | undefined;
+  /**
+   * The roles through which enabled users have their access, and that get no rights on new objects anymore. Absent if
+   * there are none. The owner may have wanted that, so it is reported, but is no drift.
+   */
+  readonly groupsWithoutRights?: readonly string[] | undefined;
   /** The class parameters that the database does not match, keyed by parameter name. */
   readonly parameterDrift?: Readonly<Record<string, ParameterDrift>> | undefined;
   /** Changes that wait for an administrator, such as a reboot. Each is complete sentences: cause, then fix. */

@@ -217,6 +217,9 @@ function setDetails(status: Draft, { object }: Context, database: Database): voi
     ...(used && { used }),
     ...(connections && { connections }),
   };
+  const groups = database.configuration?.groupsWithoutRights;
+  if (groups !== undefined) status.internal.groupsWithoutRights = [...groups];
+  else drop(status.internal, "groupsWithoutRights");
 }
 
 /** Records the class and the policies that the resource has chosen, so that a later edit cannot hide them. */

@@ -13,6 +13,7 @@ import type { Context } from "../../resource/context.ts";
 import { isServerNewer } from "../../resource/model/drift.ts";
 import { wasAdopted } from "../../resource/model/policies.ts";
 import { isObserveOnly, requestedId, specProblem } from "../../resource/model/spec.ts";
+import { lostRightsWarning } from "../../resource/model/users.ts";
 import { isDeleteRequested, presentDatabase } from "../../resource/queries/observation.ts";
 import { unusedPredecessors } from "../../resource/queries/skips.ts";
 import type { Reason } from "../../resource/vocabulary.ts";
@@ -126,6 +127,16 @@ export function emitStatusEvents(env: OperationEnv, before: ExternalDatabase, af
   measureTimeToReady(env, before, after);
   emitSyncEvent(env, before, after);
   emitLostRestore(env, before, after);
+  emitLostRights(env, before, after);
+}
+
+/** The status remembers the groups, so that neither a poll nor a restart repeats the Warning. */
+function emitLostRights(env: OperationEnv, before: ExternalDatabase, after: ExternalDatabase): void {
+  const reported = before.status?.internal?.groupsWithoutRights ?? [];
+  const groups = after.status?.internal?.groupsWithoutRights ?? [];
+  if (groups.every((group) => reported.includes(group))) return;
+  const note = lostRightsWarning(groups);
+  emit(env, after, { type: "Warning", reason: "UserRightsLost", action: "Observe", note });
 }
 
 /** Only `lostRestores` changes a result after its transfer has ended. */

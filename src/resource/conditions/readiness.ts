@@ -15,6 +15,7 @@ import { isAdopted } from "../model/policies.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import {
   bindingOf,
+  lostRightsWarning,
   passwordSourceOf,
   secretField,
   secretName,
@@ -347,6 +348,8 @@ function notesOf(ctx: Context): string[] {
       `Its server runs version ${database.version}, which is newer than spec.version. Update that field when convenient.`,
     );
   }
+  const groups = database?.configuration?.groupsWithoutRights;
+  if (groups !== undefined) notes.push(lostRightsWarning(groups));
   if (isObserveOnly(object)) return [...notes, "The management policy is ObserveOnly."];
   if (object.spec.deletionProtection === true && database?.configuration?.deletionProtection === undefined) {
     notes.push("Only the operator enforces deletion protection, because the provider does not support it.");

@@ -71,6 +71,14 @@ export function passwordField(object: ExternalDatabase, user: string | undefined
   return `spec.users[${usersOf(object).findIndex(({ name }) => name === user)}].passwordSecretRef`;
 }
 
+/** Returns the warning for the users of these groups, which have lost their default privileges. */
+export function lostRightsWarning(groups: readonly string[]): string {
+  const names = groups.join(" or ");
+  return `The owner role's default privileges no longer name ${names}, as after DROP OWNED. ` +
+    "The users in such a role get no rights on new tables. If that is a mistake, follow " +
+    "docs/tasks/developer/users-and-passwords.md#if-users-have-lost-their-rights.";
+}
+
 /** Returns a warning if a user takes its password from the same key as a user with another access. */
 export function sharedPasswordWarning(
   object: ExternalDatabase,

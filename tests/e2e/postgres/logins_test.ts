@@ -22,7 +22,7 @@ import {
 } from "../providers/rotation.ts";
 import { assertDenied, runDocumented, SLOW_USER_TESTS, USER_TESTS } from "../providers/users.ts";
 import { dropImport } from "../support/imports.ts";
-import { fixIn } from "../support/managed.ts";
+import { cureFor, fixIn } from "../support/managed.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { assertRefused } from "../support/refusals.ts";
 import { paste, pasteAdvice, pasteCure } from "./paste.ts";
@@ -238,6 +238,87 @@ test("what the owner revoked stays revoked until a user is added", async (f, ser
     await startAfresh();
     assertEquals(await readable(READER), ["later", "salaries", "t"]);
   }
+  await assertDeletes(f, database);
+});
+
+test("users that have lost their rights get one Warning, and only the guide's SQL grants them", async (f) => {
+  const users = [READER, WRITER, MIGRATOR].map(({ user, access }) => ({ name: user, access }));
+  await using cluster = await startOperator(f);
+  await cluster.edit("orders", { users });
+  await cluster.ready("orders", ({ userBindings }) => userBindings?.length === users.length);
+  const connect = async (user: string) =>
+    (await f.connect(await cluster.secret("orders", `-${user}`) as Credentials))!;
+  using main = await connect("connection");
+  using reader = await connect("reader");
+  using writer = await connect("writer");
+  const groups = (await f.leftovers()).flatMap((each) => each.match(/\bdb_r[ow]_\w+/) ?? []);
+  assertEquals(groups.length, 2);
+
+  const reportedGroups = async () => {
+    await cluster.reconcile("orders");
+    const { conditions } = await cluster.ready("orders");
+    const { message } = conditions!.find(({ type }) => type === "Synced")!;
+    return groups.filter((group) => message.includes(group));
+  };
+  const warnings = async () => {
+    type Events = { items: { type: string; reason: string; note: string; series?: object }[] };
+    const { items } = (await cluster.request<Events>("GET", "/apis/events.k8s.io/v1/events"))!;
+    return items.filter(({ reason }) => reason === "UserRightsLost");
+  };
+  const migrate = () =>
+    main.sql(`CREATE SCHEMA "Shop"; CREATE TABLE "Shop".t (n serial); CREATE TABLE salaries ();
+      CREATE VIEW v AS TABLE "Shop".t; CREATE FUNCTION one() RETURNS int RETURN 1`);
+  const privileges = () =>
+    main.sql(`SELECT name, unnest(acl)::text FROM (
+      SELECT relname::text, relacl FROM pg_class UNION ALL SELECT nspname, nspacl FROM pg_namespace
+      UNION ALL SELECT proname, proacl FROM pg_proc
+      UNION ALL SELECT defaclobjtype::text, defaclacl FROM pg_default_acl WHERE defaclrole = current_user::regrole
+    ) objects (name, acl) ORDER BY 1, 2`);
+  const hideSalaries = `REVOKE ALL ON salaries FROM ${groups[0]};`;
+  await migrate();
+  await main.sql(hideSalaries);
+  const original = await privileges();
+  assertEquals(await reportedGroups(), []);
+
+  await main.sql("DROP OWNED BY CURRENT_USER");
+  await migrate();
+  const lost = await privileges();
+  assertEquals(await reportedGroups(), groups);
+  await cluster.until("the Warning", async () => (await warnings()).length > 0);
+  await cluster.restart();
+  assertEquals(await reportedGroups(), groups);
+  assertEquals(await privileges(), lost);
+  await assertRefused(reader.sql("TABLE v"), /permission denied/);
+
+  const [warning] = await warnings();
+  for (const [n, group] of groups.entries()) {
+    const cure = await cureFor(warning!.note, "", { db_ro_orders: group });
+    await main.sql(cure.replace("COMMIT", `${hideSalaries} COMMIT`));
+    assertEquals(await reportedGroups(), groups.slice(n + 1));
+  }
+  assertEquals(await privileges(), original);
+  await writer.sql(`INSERT INTO "Shop".t DEFAULT VALUES`);
+  assertEquals(await reader.sql("TABLE v"), [{ n: 1 }]);
+  await cluster.delete("orders");
+  await cluster.stop();
+  assertEquals((await warnings()).map(({ type, series }) => [type, series]), [["Warning", undefined]]);
+}, [18]);
+
+test("neither a removed user nor very many default privileges count as lost rights", async (f) => {
+  const database = await f.create();
+  const lost = async () => (await f.provider.get(database.id, CALL)).configuration!.groupsWithoutRights;
+  using main = await logIn(f, database, MAIN);
+  using _removed = await logIn(f, database, READER);
+  await main.sql("DROP OWNED BY CURRENT_USER");
+  assertEquals((await lost())?.length, 1);
+  await f.provider.logins!.disable!(database.id, removal(READER), CALL);
+  assertEquals(await lost(), undefined);
+
+  await main.sql(`DO $$ BEGIN FOR n IN 1..1000 LOOP
+    EXECUTE format('CREATE SCHEMA s%s; ALTER DEFAULT PRIVILEGES IN SCHEMA s%1$s GRANT SELECT ON TABLES TO PUBLIC', n);
+  END LOOP; END $$`);
+  using _added = await logIn(f, database, READER);
+  assertEquals(await lost(), undefined);
   await assertDeletes(f, database);
 });
 

@@ -613,6 +613,22 @@ withLive("a swap does not give users back what the owner has revoked since", asy
   assertEquals([await outcome(server, writer, "DELETE FROM t"), await db.rows(writer)], [DENIED, [1]]);
 }, TRANSFER_MAJORS);
 
+withLive(
+  "after a restore, lost rights are reported only if the users still lack them",
+  async (db, server, provider) => {
+    const reader = await db.addLogin(READER);
+    const copy = await db.copy();
+    const restoreAfter = async (mistake: string) => {
+      await db.sql(mistake);
+      await db.restore(copy);
+      const { groupsWithoutRights = [] } = (await provider.get(db.id, CALL)).configuration!;
+      return [await outcome(server, reader, "TABLE t"), groupsWithoutRights.length];
+    };
+    assertEquals(await restoreAfter("DROP OWNED BY CURRENT_USER"), ["ok", 0]);
+    assertEquals(await restoreAfter("DROP OWNED BY CURRENT_USER; CREATE TABLE t ()"), [DENIED, 1]);
+  },
+);
+
 withLive("a check names the grants that would come back, and not a user's own tables", async (db, server) => {
   await db.addLogin(READER);
   await sql(server, "SET ROLE NONE; CREATE TABLE mine ()", await db.addLogin(ALTERNATE));

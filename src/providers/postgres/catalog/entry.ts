@@ -6,7 +6,7 @@
 import { clientTokenOf, TAG } from "../../../api/constants.ts";
 import { GIB } from "../../../api/quantity.ts";
 import type { Configuration, Database } from "../../provider.ts";
-import { configurationOf, describeLogins } from "../../sql/logins.ts";
+import { configurationOf, describeLogins, enabledIn, userAt } from "../../sql/logins.ts";
 import { databaseName, formatId } from "../../sql/names.ts";
 import { parseRecord } from "../../sql/record.ts";
 import { askToRun } from "../../sql/servers.ts";
@@ -15,7 +15,15 @@ import { immutableSettings } from "../../sql/settings.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "../record.ts";
 import { formatVersion, versionOf } from "./versions.ts";
 import { identifier, SIBLINGS, STORES, SYSTEM_NAME } from "../statements.ts";
-import { type CatalogRow, idOfRow, isCreated, isRecreated, usernameOf } from "./rows.ts";
+import {
+  type CatalogRow,
+  groupOf,
+  idOfRow,
+  isCreated,
+  isRecreated,
+  lacksDefaultPrivileges,
+  usernameOf,
+} from "./rows.ts";
 import { allSiblings, transferRecordOf } from "./siblings.ts";
 import { conflictOf, expectedOwner, type Standing, standingOf } from "./standing.ts";
 import { stateOf } from "./state.ts";
@@ -165,12 +173,28 @@ function describeConfiguration(facts: Facts, origin: RowOrigin): Configuration {
     (record.extensions !== undefined || !isHandmade(facts, origin));
   return {
     extensions: knowsExtensions ? installedExtensions(record, row.extensions ?? []) : undefined,
+    groupsWithoutRights: groupsWithoutRights(facts),
     ...configurationOf(
       record,
       origin.connectionLimit,
       exists && row.settings ? immutableSettings(row.settings) : undefined,
     ),
   };
+}
+
+/**
+ * Returns {@linkcode Configuration.groupsWithoutRights}. When a team empties its database with `DROP OWNED BY
+ * CURRENT_USER`, the owner role's default privileges go too, so the users cannot read what the next migration creates.
+ */
+function groupsWithoutRights(facts: Facts): string[] | undefined {
+  const { standing, record, row } = facts;
+  // The target of a move lists its users before their privileges are loaded.
+  if (standing !== "ours" || record === undefined || record.copy !== undefined) return undefined;
+
+  const levels = new Set(enabledIn(record).map((n) => userAt(record, n).access));
+  const groups = [...levels].filter((access) => access !== "Owner").map((access) => groupOf(facts, access));
+  const lacking = groups.filter((group) => lacksDefaultPrivileges(row, group));
+  return lacking.length > 0 ? lacking.sort() : undefined;
 }
 
 /** Returns whether someone else made the database for an application, whether or not it has been imported. */

@@ -74,6 +74,8 @@ export interface CatalogRow extends ServerInfoRow {
   readonly limit: number | null;
   /** The OIDs of the database's extensions, except those that built-in roles own. */
   readonly extensions?: readonly number[];
+  /** The roles that the owner role's default privileges name. Null if they were not read. */
+  readonly default_grantees?: readonly string[] | null;
   /** Whether another session holds the database's mutex, an advisory lock. Unrelated to the record's `lock`. */
   readonly locked: boolean | null;
   /** The siblings that belong to the owner role, ordered by name. */
@@ -116,6 +118,21 @@ LEFT JOIN (SELECT pg_get_userbyid(datdba) AS owner, json_agg(json_build_object('
   FROM pg_database WHERE datname ~ '${SIBLINGS}' GROUP BY datdba) s
   ON s.owner = coalesce(r.owner::name, pg_get_userbyid(d.datdba))`;
 
+/** A tenant can create any number of default privileges, and must not slow down everyone's poll with them. */
+const MAX_DEFAULT_PRIVILEGES = 1_000;
+
+/**
+ * SQL for `default_grantees`, if the record has a `ReadWrite` or `ReadOnly` user. `pg_default_acl` is visible only inside
+ * the database, but `pg_shdepend` ties each of its entries to its role ('o') and to its grantees ('a'). The entries of
+ * other roles do not count: those of an `Owner` login name the same groups, and outlast the owner role's `DROP OWNED`.
+ */
+const DEFAULT_GRANTEES = `CASE WHEN strpos(r.record, '"access":"Read') > 0 THEN (
+  WITH entries AS (SELECT objid, refobjid, deptype FROM pg_shdepend
+    WHERE dbid = d.oid AND classid = 'pg_default_acl'::regclass ORDER BY objid LIMIT ${MAX_DEFAULT_PRIVILEGES})
+  SELECT array(SELECT DISTINCT ON (refobjid) pg_get_userbyid(refobjid)::text FROM entries WHERE deptype = 'a'
+    AND objid = ANY(array(SELECT objid FROM entries WHERE deptype = 'o' AND refobjid = d.datdba)))
+  FROM entries HAVING count(*) < ${MAX_DEFAULT_PRIVILEGES}) END`;
+
 /** The columns for the record `r` and for {@linkcode JOINS}. */
 const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner, c.usernames, s.siblings,
   EXISTS (SELECT 1 FROM pg_roles WHERE rolname = CASE WHEN n.key ~ '${GENERATED}'
@@ -129,6 +146,7 @@ const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner, c.usernames
   CASE WHEN d.oid IS NOT NULL THEN json_build_object('encoding', pg_encoding_to_char(d.encoding), 'locale', d.datctype,
     'collation', coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', d.datcollate)) END AS settings,
   array(SELECT objid FROM pg_shdepend WHERE dbid = d.oid AND classid = 'pg_extension'::regclass) AS extensions,
+  ${DEFAULT_GRANTEES} AS default_grantees,
   (hashtext(n.name)::bigint & 4294967295)::oid IN (SELECT objid FROM pg_locks WHERE locktype = 'advisory'
     AND database = ${STORE_OID} AND classid = ${MUTEX_CLASS} AND objsubid = 2 AND granted
     AND pid <> pg_backend_pid()) AS locked`;
@@ -214,6 +232,11 @@ export const GROUPS = { ReadWrite: "rw", ReadOnly: "ro" } as const;
 /** Returns the role whose members have this access. */
 export function groupOf({ key, owner }: Readonly<Record<"key" | "owner", string>>, access: Access): string {
   return access === "Owner" ? owner : loginName(key, GROUPS[access]);
+}
+
+/** Returns whether a group is known to get no privilege on what the owner role creates. */
+export function lacksDefaultPrivileges(row: CatalogRow, group: string): boolean {
+  return row.default_grantees?.includes(group) === false;
 }
 
 /**

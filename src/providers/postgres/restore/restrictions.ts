@@ -4,11 +4,11 @@
  * @module
  */
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { groupOf } from "../catalog/rows.ts";
+import { groupOf, lacksDefaultPrivileges } from "../catalog/rows.ts";
 import { ignoreTenantError } from "../errors.ts";
 import type { Session } from "../session.ts";
 import { asRole, literal } from "../statements.ts";
-import { hasGrants, RIGHTS } from "../users/privileges.ts";
+import { hasGrants, revokeLater, RIGHTS } from "../users/privileges.ts";
 import { visit } from "../users/visit.ts";
 
 /**
@@ -48,6 +48,11 @@ export async function carryRestrictions(
       if (!await hasGrants(inner, group)) continue;
       const rows = await inner.query<{ statement: string }>(RESTRICTIONS, [group, RIGHTS[access]]);
       for (const { statement } of rows) statements.push(statement);
+      // The users have lost their rights, and the statements above repeat that loss. With the older data's default
+      // privileges, the warning about it would end although they still cannot read.
+      if (rows.length > 0 && lacksDefaultPrivileges(found.row, group)) {
+        statements.push(...revokeLater(found.owner, group));
+      }
     }
   }).catch(ignoreTenantError); // A damaged database is a reason to restore.
   const literals = statements.map(literal);

@@ -1278,6 +1278,14 @@ spec:
                       description: Identity of the server that was sent the create request. Set only until providerId is.
                       type: string
                       maxLength: 64
+                    groupsWithoutRights:
+                      description: The roles of users whose lost rights have been reported in a Warning.
+                      maxItems: 2
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 63
+                      x-kubernetes-list-type: atomic
                     wasReady:
                       description: True if the resource has ever been Ready.
                       type: boolean
