@@ -83,7 +83,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "The database was not found, or is being deleted outside the operator. This reason also appears if you apply the saved object of a copy from `kubectl edb copy` after its data was purged. The operator does not fill that copy with today's data.",
     operator:
-      "With `onMissing: Recreate`, waits for `--missing-grace-period` and then creates a new database, empty or from `spec.restoreFrom`. Creates nothing if `onMissing` is `Report`, if a clone such as a replica exists, or if data that a restore replaced is left.",
+      "With `onMissing: Recreate`, waits for `--missing-grace-period` and then creates a new database, empty or from `spec.restoreFrom`. Creates nothing if `onMissing` is `Report`, if a clone such as a replica exists, or if the data from before an earlier restore still exists.",
     user:
       "To get the data back, first make sure that `spec.onMissing` is `Report`. On a PostgreSQL server, run the restore command in the message, or choose another restore point from `kubectl edb status`. Without a restore point, restore a backup, and set `spec.providerId` to the restored database. Only if the data is not needed, set `spec.onMissing` to `Recreate` for an empty database.",
   },
@@ -154,8 +154,9 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   CopyQueued: {
     actionBy: "operator",
-    means: "Other transfers are using the source's server or the new database's server.",
-    operator: "Starts the copy when one of them ends.",
+    means:
+      "Other copies, backups, restores, moves or recoveries are using the source's server or the new database's server.",
+    operator: "Starts the copy when one of those transfers ends.",
     user: "Wait.",
   },
   Copying: {
@@ -169,8 +170,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "operator",
     means:
       "`kubectl edb restore` is replacing the data. The message shows its progress, and `status.transfer` its result.",
-    operator: "Fills a staging database while the live one keeps serving, and then swaps the two.",
-    user: "Wait. To cancel the restore before its swap, run `kubectl edb cancel NAME`.",
+    operator: "Fills a temporary database while the live database stays available, and then swaps the two.",
+    user: "Wait. To cancel the restore before the databases are swapped, run `kubectl edb cancel NAME`.",
   },
   Moving: {
     actionBy: "operator",
@@ -178,20 +179,20 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "`kubectl edb move` is moving the database to another server. The message shows its progress, and `status.transfer` its result.",
     operator:
       "Once its Job is running, stops the logins, copies the data, and then writes the new address to the Secrets.",
-    user: "Wait. To cancel the move before its switch, run `kubectl edb cancel NAME`.",
+    user: "Wait. To cancel the move before it switches to the new server, run `kubectl edb cancel NAME`.",
   },
   Recovering: {
     actionBy: "operator",
     means:
       "`kubectl edb restore` or `kubectl edb recover` is rebuilding a lost database. The message shows its progress, and `status.transfer` its result.",
     operator:
-      "Loads the restore point, applies the passwords in the Secrets, and writes the new address to them.",
+      "Loads the restore point, applies the passwords in the Secrets, and writes the new address to the Secrets.",
     user: "Wait. To cancel the recovery, run `kubectl edb cancel NAME`.",
   },
   AwaitingRecovery: {
     actionBy: "user",
     means:
-      "The database's PostgreSQL server was removed from the class, or another one answers at its address. Or the resource is new, and the bucket has backups with its namespace and name whose database is on no listed server.",
+      "The database's PostgreSQL server was removed from the class, or a different server answers at its address. A new resource also reports this reason if the bucket has backups under its namespace and name, but their database is on none of the class's servers.",
     operator:
       "Creates nothing, so that the application does not start on an empty database. It never starts a recovery by itself.",
     user:
@@ -208,7 +209,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   BackingUp: {
     actionBy: "operator",
-    means: "`kubectl edb backup` is taking a backup, or a scheduled one is giving way to other work.",
+    means:
+      "`kubectl edb backup` is taking a backup, or a scheduled backup is being stopped so that other work can start.",
     operator: "Dumps the database to the class's bucket. Applications keep running.",
     user: "Wait.",
   },
@@ -234,7 +236,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "user",
     means: "The PostgreSQL server is read-only by default, so applications cannot write.",
     operator:
-      "Puts no new data there. Still backs up, copies, moves and deletes the database, and changes passwords.",
+      "Puts no new data on that server. Still backs up, copies, moves and deletes the database, and changes passwords.",
     user: "Ask an administrator to follow the message. The status updates automatically.",
   },
   UpdateFailed: {
@@ -297,7 +299,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Conflict: {
     actionBy: "user",
     means:
-      "The resource cannot use the database or snapshot that it asks for. For example, another resource or cluster owns it, a chosen database name or username is taken, or the credentials are for the wrong cloud account. This reason also appears if the spec and status name different databases or classes, or if the status has no database ID and the databases with the resource's tags may be clones such as replicas.",
+      "The resource cannot use the database or snapshot that it asks for. For example, another resource or cluster owns it, a chosen database name or username is taken, or the credentials are for the wrong cloud account. This reason also appears if the spec and status name different databases or classes. It appears too if the status has no database ID and the databases with the resource's tags may be clones such as replicas.",
     operator: "Changes nothing and rechecks periodically.",
     user:
       "Follow the condition's message. To adopt, observe or restore a database that your namespace did not create, ask an administrator to list it in `spec.adoption` of the class.",
@@ -307,14 +309,14 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "An earlier resource with the same name or Secret name left a database that you may want back, but the operator cannot give it to this resource. For example, the namespace was re-created, the spec names another engine, or the database has moved to a server that the class does not list. If this resource is Ready, it already has a new database, and the earlier one was found later.",
     operator:
-      "Creates nothing, so that the application does not start on an empty database. A locked database is not purged meanwhile.",
+      "Creates nothing, so that the application does not start on an empty database. If the earlier database was deleted, it is not dropped meanwhile.",
     user:
       "Follow the message. If the namespace or cluster was re-created, ask an administrator to set the class's `spec.recovery`. If several databases match, or you renamed the resource, select the database with `spec.providerId`. To do without the earlier data, follow the message's link to \"Skipping data\".",
   },
   ImportIncomplete: {
     actionBy: "user",
     means:
-      "Every tenant on the server has access to an imported database, or its login cannot use or alter objects that other roles own, or the operator could not check that yet.",
+      "An imported database is open to every tenant on the server, or the login in its Secret cannot use or alter objects that other roles own. This reason also appears until the operator can check for both problems.",
     operator:
       "Keeps managing the database, and checks again after each poll. It does not change these grants or owners.",
     user: "Ask an administrator to run the statements in the message, or to follow the guide that it names.",
@@ -356,17 +358,17 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   SecretConflict: {
     actionBy: "user",
     means:
-      "A Secret with this name exists and the resource does not own it, or the resource's Secret needs an update but is immutable, or another writer keeps changing it.",
+      "The operator cannot keep a connection Secret up to date. The name is taken by a Secret that the resource does not own, the Secret is immutable, or another writer keeps changing it.",
     operator:
-      "Leaves the Secret unchanged and checks it again within 20 seconds. Undoes another writer's changes at intervals that grow to 5 minutes.",
+      "Leaves the Secret unchanged and checks it again within 20 seconds. If another writer is the cause, undoes its changes at intervals that grow to 5 minutes.",
     user:
-      "Choose another name in `spec.connectionSecretRef.name` or the user's `secretRef.name`, or delete an unrelated Secret so that the operator can create it. If you are renaming the resource that owns the Secret, follow the guide that the message names, and set that resource's `deletionPolicy` to `Retain` before you delete it. If another controller provides the password, let it write its own Secret, and name that in `passwordSecretRef`.",
+      "Choose another name in `spec.connectionSecretRef.name` or the user's `secretRef.name`, or delete an unrelated Secret so that the operator can create it. If you are renaming the resource that owns the Secret, follow the guide that the message names, and set that resource's `deletionPolicy` to `Retain` before you delete it. If another controller provides the password, let it write its own Secret, and name that Secret in `passwordSecretRef`.",
   },
   PasswordUnavailable: {
     actionBy: "user",
     means:
       "The Secret in a `passwordSecretRef` is missing, lacks its label or key, or holds a password that is invalid or shorter than the class's `allowed.minPasswordLength`.",
-    operator: "Generates no password. A new login waits, and an existing one keeps its password.",
+    operator: "Generates no password. A new login waits, and an existing login keeps its password.",
     user: "Create or correct that Secret, as the message says.",
   },
   PasswordManaged: {
@@ -407,48 +409,51 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   BackedUp: {
     actionBy: "nobody",
     means:
-      "The database has a recent backup in its class's bucket. The message says what a trial has checked.",
-    operator: "Takes the next one after the class's interval, and tries one after each `verifyInterval`.",
+      "The database has a recent backup in its class's bucket. The message says what a trial restore has checked.",
+    operator:
+      "Takes the next backup after the class's interval, and runs a trial restore after each `verifyInterval`.",
     user: "Nothing.",
   },
   BackupPending: {
     actionBy: "operator",
     means: "The database has no backup yet.",
-    operator: "Takes one when the database is available and its server has a free turn.",
+    operator: "Takes a backup when the database is available and its server has room for another Job.",
     user: "Wait.",
   },
   BackupFailed: {
     actionBy: "user",
     means: "The last scheduled backup failed. The message has the cause.",
     operator:
-      "Tries again with a backoff of up to an hour, and keeps the newest backup and the newest verified one.",
+      "Tries again with a backoff of up to an hour, and keeps the newest backup and the newest that passed a trial restore.",
     user: "Correct the cause.",
   },
   BackupOverdue: {
     actionBy: "user",
-    means: "The last backup is older than two intervals, although none has failed.",
-    operator: "Takes one when the database is available and its server has a free turn.",
+    means: "The last backup is older than twice the class's backup interval, although no backup has failed.",
+    operator: "Takes a backup when the database is available and its server has room for another Job.",
     user:
       "Check `Ready`. If it is True, ask an administrator whether the server has more to back up than fits in an interval.",
   },
   TrialFailed: {
     actionBy: "user",
-    means: "A backup could not be loaded into a staging database. The message has the cause.",
-    operator: "Keeps the newest verified backup, and tries each new backup until one loads.",
+    means:
+      "A trial restore, which tests a backup by loading it into a temporary database, failed. The message has the cause.",
+    operator:
+      "Keeps the newest backup that passed a trial restore, and tests each new backup until one loads.",
     user: "Correct the cause in the live database, and take another backup.",
   },
   NotRestorable: {
     actionBy: "user",
     means:
-      "The last backup is complete, but the class cannot load it, for example because it has no template with an extension.",
-    operator: "Goes on taking backups, and repeats the trial of the last one.",
+      "The last backup is complete, but the class cannot restore it. For example, the backup needs an extension from a template database, and the class has no such template.",
+    operator: "Goes on taking backups, and repeats the trial restore of the last backup.",
     user: "Ask an administrator to follow the message.",
   },
   NeedsAdministrator: {
     actionBy: "user",
     means:
       "The last backup is complete, but has objects that only an administrator can create, such as a foreign server.",
-    operator: "Goes on taking backups, but neither tries nor restores those that have such objects.",
+    operator: "Goes on taking backups, but neither tests nor restores backups that have such objects.",
     user:
       "Nothing, if you need these objects. To get the data back, ask an administrator to load the backup by hand.",
   },
@@ -461,7 +466,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   BackupsDisabled: {
     actionBy: "nobody",
     means: "The resource is `ObserveOnly`, its `backupPolicy` is `None`, or its class no longer has backups.",
-    operator: "Takes no backups. With `None`, all earlier ones expire.",
+    operator: "Takes no backups. With `None`, all earlier backups expire.",
     user: "If the data matters, make the change that the message names.",
   },
 };
