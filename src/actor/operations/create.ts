@@ -90,8 +90,11 @@ async function checkEarlierCreates(run: OperationRun): Promise<void> {
   if (account !== undefined) await checkAccount(run);
   const { sentAt } = await lookUp(run);
   if (account !== undefined) await env.awaitAccountCheck(sentAt, signal);
+
+  // The search's result is now in the cache, so `mayCreate` is false if the search found a database.
   const ctx = stores.context();
   precondition("noEarlierCreate", sentAt >= consistentAt(ctx) && mayCreate(ctx));
+
   // The search found no database. Trust that result if the search ran in the provider account that received
   // the earlier create request. Also continue if the credentials switched accounts at about the time of that
   // request, because waiting would not reveal which account received it.

@@ -2,7 +2,7 @@
  * The per-actor cache of what the provider last reported.
  *
  * A call for each reconcile would soon exceed a cloud's rate limit, so the statechart decides from this cache. One
- * list refreshes the caches of all actors (src/account/polling/poller.ts), which is also how drift is found. The cache
+ * list request refreshes all actors' caches (src/account/polling/poller.ts), which is also how drift is found. The cache
  * can be minutes old, so src/actor/guarded_mutation.ts reads the database again before a change.
  *
  * @module

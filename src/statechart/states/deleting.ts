@@ -3,7 +3,11 @@
  *
  * The finalizer, which `Pending.addingFinalizer` added before the create, keeps the resource in the cluster meanwhile.
  * Unless the policy keeps the database, `present` deletes it, and `absent` confirms that it is gone. Only then does
- * `removingFinalizer` let the resource go, so a crash or an outage delays a deletion but leaks nothing.
+ * `removingFinalizer` let the resource go, so a crash or an outage delays a deletion but leaks nothing. That state
+ * runs src/actor/operations/finalizer.ts.
+ *
+ * On PostgreSQL and MySQL servers, `present` normally only *locks* the database, so that the deletion can be undone.
+ * The resource can then go, because src/account/upkeep/purger.ts drops the database after its recovery window.
  *
  * @module
  */
