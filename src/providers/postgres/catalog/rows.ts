@@ -144,7 +144,7 @@ const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner, c.usernames
   has_database_privilege('public', d.oid, 'CONNECT') AS public, d.datacl IS NULL AS pristine,
   d.datistemplate AS template, d.datallowconn AS connectable, d.datconnlimit AS limit,
   CASE WHEN d.oid IS NOT NULL THEN json_build_object('encoding', pg_encoding_to_char(d.encoding), 'locale', d.datctype,
-    'collation', coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', d.datcollate)) END AS settings,
+    'collation', (SELECT coalesce(j ->> 'datlocale', j ->> 'daticulocale', d.datcollate) FROM to_jsonb(d) j)) END AS settings,
   array(SELECT objid FROM pg_shdepend WHERE dbid = d.oid AND classid = 'pg_extension'::regclass) AS extensions,
   ${DEFAULT_GRANTEES} AS default_grantees,
   (hashtext(n.name)::bigint & 4294967295)::oid IN (SELECT objid FROM pg_locks WHERE locktype = 'advisory'
