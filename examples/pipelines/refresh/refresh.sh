@@ -35,7 +35,8 @@ source_namespace=$(copy_field .spec.restoreFrom.database.namespace)
 if [ -z "$source_namespace" ] || [ "$source_namespace" = "$namespace" ]; then
   fail "The source in incoming.yaml is in this Job's own namespace, $namespace. Run the Job in staging's namespace."
 fi
-grep -qvE '^[[:space:]]*(--|$)' scrub.sql || fail "scrub.sql has no statements, so staging would get production's rows."
+statements=$(perl -0777 -pe 's{--[^\n]*|/\*.*?\*/}{}gs' < scrub.sql) # Removes the comments.
+[[ $statements =~ [[:alpha:]] ]] || fail "scrub.sql has no statements, so staging would get production's rows."
 
 # The operator goes on with a restore whose Job was killed. Let that restore end, and delete the copy that it read.
 until staging_is_idle; do

@@ -2,3 +2,10 @@
 -- The file runs in one transaction, as the copy's owner. Do not add BEGIN, COMMIT or ROLLBACK.
 UPDATE customers SET name = 'Customer ' || id, email = 'customer-' || id || '@example.invalid';
 TRUNCATE sessions;
+
+-- End with a check of the result. Any error stops the refresh.
+DO $$ BEGIN
+  IF EXISTS (SELECT FROM customers WHERE email NOT LIKE '%@example.invalid') THEN
+    RAISE 'A real email address is left';
+  END IF;
+END $$;

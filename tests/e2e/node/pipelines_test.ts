@@ -97,7 +97,7 @@ Deno.test("the examples for pipelines work in real pods", { ignore: !ON_TEST_NOD
       await runBlock("backup.enabled=true");
       assertEquals([await deployedRevision(), await requestedBackups()], ["7", 3]);
       const [command] = /kubectl edb restore .*/.exec(await runBlock("job/shop-backup-2"))!;
-      await reader.run(`helm rollback shop -n production && echo y | ${command}`);
+      await reader.run(`helm rollback shop 1 -n production && echo y | ${command}`);
       assertEquals(await query(production, "orders", "SELECT name FROM customers"), "Ada Lovelace");
     },
   );

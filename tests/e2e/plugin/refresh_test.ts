@@ -96,7 +96,7 @@ Deno.test("the nightly refresh leaves staging with its old data or a fully scrub
   );
 
   const badScrubs = {
-    "has no statements": "-- To do\n\n",
+    "has no statements": `-- To do\n/* ${SCRUB} */\n`,
     "fails in the middle": "TRUNCATE sessions;\nUPDATE customers SET id = NULL;\nSELECT 1;",
     "cannot see all rows": `ALTER TABLE customers ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
       ${SCRUB} ALTER TABLE customers DISABLE ROW LEVEL SECURITY, NO FORCE ROW LEVEL SECURITY;`,
