@@ -33,9 +33,9 @@ const STATELY_SECTION = [
   "```shell\ndeno task -q statechart --format stately > /tmp/machine.js\n```",
   "Then open [the editor](https://stately.ai/editor), create a machine, and import the file's contents as code. " +
   "To get one of the two child machines instead, add `--state transfer` or `--state connectionSecret`.",
-  "Each operation is one state, as in the diagrams above. The code names the guards, actions and operations, but does not implement them. " +
-  "In a simulation, you therefore send the [events](#events) yourself.",
-  "A test reads this code with Stately's parser, `@xstate/machine-extractor`. The hosted editor has not been tried.",
+  "In the code that you export for the editor, each operation is one state. The code names the guards, actions and operations, but does not implement them. " +
+  "In the editor's simulator, you therefore send the [events](#events) yourself.",
+  "A test reads the exported code with Stately's parser, `@xstate/machine-extractor`. The hosted editor has not been tried.",
 ];
 
 /** The path and generator of each SVG file. */
@@ -75,8 +75,8 @@ export function statechartPage(): string {
       ["Question", "Diagram"],
       QUESTIONS.map(([question, ...paths]) => [question, paths.map(linkTo).join(", ")]),
     ),
-    "The following diagrams show the inside of each state. Their durations are the defaults. " +
-      "The [consistency window](../concepts/safety.md#terms) depends on the provider.",
+    "The following diagrams show the inside of each state. The timeouts and delays in them are the defaults. " +
+      "The [consistency window](../concepts/safety.md#terms), the time until a request's result is sure to be visible, depends on the provider.",
     [...LEGEND, NOTATION, "Events that a state always ignores are not drawn."].map((rule) => `- ${rule}`)
       .join("\n"),
     "The tables at the end list the [transitions](#transitions) behind the arrows above, and define the [events](#events) and [guards](#guards).",
@@ -88,9 +88,9 @@ export function statechartPage(): string {
     "## Transitions",
     table(["From", "To", "Event [guard]"], transitionRows()),
     "## Events",
-    "The events from `resource.removed` on are in order of priority.",
+    "From `resource.removed` on, the table is in order of priority: if several events apply, the actor gets the first.",
     table(["Event", "Meaning"], Object.entries(EVENTS).map(([event, meaning]) => [code(event), meaning])),
-    "The [transfer machine](#transfer) has its own events. Each one leads to the same state, wherever it is raised.",
+    "The [transfer machine](#transfer) runs backups, copies, restores, moves and recoveries, and has its own events. Each event has a fixed target state, whichever state the machine is in.",
     table(
       ["Event", "Meaning"],
       Object.entries(TRANSFER_EVENTS).map(([event, meaning]) => [code(event), meaning]),

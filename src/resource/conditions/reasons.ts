@@ -69,7 +69,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "Deletion is in progress. If `status.state` is `Finalized`, the operator has finished and other finalizers are holding the resource.",
     operator:
-      "Removes the finalizer once the database is gone, locked for its recovery window, or marked as retained.",
+      "Removes the finalizer once the database is gone, is closed to its users until it is dropped, or is marked as kept under `deletionPolicy: Retain`.",
     user: "Wait.",
   },
   Paused: {
@@ -81,7 +81,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   ExternalMissing: {
     actionBy: "user",
     means:
-      "The database was not found, or is being deleted outside the operator. This reason also appears if you apply the saved object of a copy from `kubectl edb copy` after its data was purged. The operator does not fill that copy with today's data.",
+      "The database was not found, or is being deleted outside the operator. This reason also appears if you apply the saved manifest of a resource that `kubectl edb copy` created, after that copy's database was dropped. The operator does not copy the source again, because the source's data may have changed.",
     operator:
       "With `onMissing: Recreate`, waits for `--missing-grace-period` and then creates a new database, empty or from `spec.restoreFrom`. Creates nothing if `onMissing` is `Report`, if a clone such as a replica exists, or if the data from before an earlier restore still exists.",
     user:
@@ -132,7 +132,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   CreateFailed: {
     actionBy: "user",
     means:
-      "A create or adoption was rejected or got no response, or the provider reports an existing database that the operator cannot find.",
+      "A request to create or adopt the database was rejected or got no response, or the provider reports an existing database that the operator cannot find.",
     operator:
       "Retries a rejected request with a backoff of 15 seconds to 10 minutes. After a lost response, looks up the database first to avoid a duplicate.",
     user: "Fix the problem in the message. Editing the spec triggers an immediate retry.",
@@ -155,15 +155,15 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   CopyQueued: {
     actionBy: "operator",
     means:
-      "Other copies, backups, restores, moves or recoveries are using the source's server or the new database's server.",
-    operator: "Starts the copy when one of those transfers ends.",
+      "Other copies, backups, restores, moves or recoveries are using the source's server or the new database's server, so this copy must wait.",
+    operator: "Starts the copy when the servers have room for another Job.",
     user: "Wait.",
   },
   Copying: {
     actionBy: "operator",
     means:
       "A Job is filling the new database from `spec.restoreFrom.database`. The message shows its progress.",
-    operator: "Publishes the Secrets once the copy is complete.",
+    operator: "Writes the connection Secrets once the copy is complete.",
     user: "Wait.",
   },
   Restoring: {
@@ -178,7 +178,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "`kubectl edb move` is moving the database to another server. The message shows its progress, and `status.transfer` its result.",
     operator:
-      "Once its Job is running, stops the logins, copies the data, and then writes the new address to the Secrets.",
+      "Once the move's Job is running, disables the database's logins, copies the data, and then writes the new address to the Secrets.",
     user: "Wait. To cancel the move before it switches to the new server, run `kubectl edb cancel NAME`.",
   },
   Recovering: {
@@ -186,7 +186,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "`kubectl edb restore` or `kubectl edb recover` is rebuilding a lost database. The message shows its progress, and `status.transfer` its result.",
     operator:
-      "Loads the restore point, applies the passwords in the Secrets, and writes the new address to the Secrets.",
+      "Loads the backup or other restore point, gives the users the passwords that their connection Secrets already have, and writes the new address to the Secrets.",
     user: "Wait. To cancel the recovery, run `kubectl edb cancel NAME`.",
   },
   AwaitingRecovery: {
@@ -200,11 +200,12 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   CopyFailed: {
     actionBy: "user",
-    means: "An attempt to copy the source failed. The message has the last error. The source is unchanged.",
+    means:
+      "An attempt to copy the database in `spec.restoreFrom.database` failed. The message has the last error. The source is unchanged.",
     operator:
-      "Empties the new database and tries again, up to five times in all, unless the copy was refused. Publishes no Secret.",
+      "Empties the new database and tries again, up to five times in all, unless it refused the copy for a reason that a person must fix. Writes no connection Secret.",
     user:
-      "Fix the cause. After the last attempt, edit the spec or set the `db.my.domain/reconcile` annotation.",
+      "Fix the cause in the message. To retry after the last attempt, edit the spec or set the `db.my.domain/reconcile` annotation.",
     commands: [RECONCILE],
   },
   BackingUp: {
@@ -216,7 +217,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   DatabaseFailed: {
     actionBy: "user",
-    means: "A database that may hold data has failed.",
+    means:
+      "The provider reports that the database has failed. It may hold data, so the operator does not replace it.",
     operator: "Keeps polling and never replaces the database.",
     user: "Repair or restore the database at the provider. The status updates automatically.",
   },
@@ -236,14 +238,14 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "user",
     means: "The PostgreSQL server is read-only by default, so applications cannot write.",
     operator:
-      "Puts no new data on that server. Still backs up, copies, moves and deletes the database, and changes passwords.",
+      "Creates no database on the read-only server, and loads no data there. Still backs up, copies, moves and deletes the database, and changes passwords.",
     user: "Ask an administrator to follow the message. The status updates automatically.",
   },
   UpdateFailed: {
     actionBy: "user",
     means: "An update was rejected or got no response.",
     operator:
-      "Retries a rejected request with a backoff of 15 seconds to 10 minutes. After a lost response, reads the database first.",
+      "Retries a rejected request with a backoff of 15 seconds to 10 minutes. After a lost response, first checks whether the update was applied.",
     user: "Fix the problem in the message. Editing the spec triggers an immediate retry.",
     commands: [`kubectl edit edb orders ${OWN_FIELD_MANAGER}`],
   },
@@ -276,7 +278,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   ImmutableFieldChanged: {
     actionBy: "user",
     means:
-      "A field that is fixed at creation, such as `engine`, `databaseName`, `username` or `restoreFrom`, differs from the spec.",
+      "The spec differs from the existing database in a field that is fixed at creation, such as `engine`, `databaseName`, `username` or `restoreFrom`.",
     operator: "Applies no changes except to deletion protection.",
     user: "Revert the field, or create a separate resource.",
   },
@@ -284,7 +286,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "user",
     means:
       "The spec asks for a downgrade, a MySQL database has another encoding or collation than the spec, or the provider accepted an update but did not apply it. The operator tries an update three times, but only once if it interrupts service, as a version upgrade does.",
-    operator: "Retries the update after 4 hours, unless it interrupts service. Never downgrades a database.",
+    operator:
+      "Retries an update that had no effect after 4 hours, unless the update interrupts service. Never downgrades a database.",
     user: "Edit the spec to match the database, or set the `db.my.domain/reconcile` annotation to retry now.",
     commands: [RECONCILE],
   },
@@ -299,7 +302,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Conflict: {
     actionBy: "user",
     means:
-      "The resource cannot use the database or snapshot that it asks for. For example, another resource or cluster owns it, a chosen database name or username is taken, or the credentials are for the wrong cloud account. This reason also appears if the spec and status name different databases or classes. It appears too if the status has no database ID and the databases with the resource's tags may be clones such as replicas.",
+      "The resource cannot use the database or snapshot that it asks for. For example, another resource or cluster owns it, a chosen database name or username is taken, or the credentials are for the wrong cloud account. This reason also appears if the spec and status name different databases or classes. It appears too if the status has no database ID, and the operator cannot tell the resource's database from a replica or other clone with the same tags.",
     operator: "Changes nothing and rechecks periodically.",
     user:
       "Follow the condition's message. To adopt, observe or restore a database that your namespace did not create, ask an administrator to list it in `spec.adoption` of the class.",
@@ -307,9 +310,9 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   DatabaseExists: {
     actionBy: "user",
     means:
-      "An earlier resource with the same name or Secret name left a database that you may want back, but the operator cannot give it to this resource. For example, the namespace was re-created, the spec names another engine, or the database has moved to a server that the class does not list. If this resource is Ready, it already has a new database, and the earlier one was found later.",
+      "A database still exists from an earlier resource with the same name or Secret name. You may want its data, but the operator cannot automatically reuse that database for this resource. For example, the namespace was re-created, this resource's spec names another engine, or the database has moved to a server that the class does not list. If this resource is Ready, it is using a new database, which the operator created before it discovered the earlier one.",
     operator:
-      "Creates nothing, so that the application does not start on an empty database. If the earlier database was deleted, it is not dropped meanwhile.",
+      "Creates nothing, so that the application does not start on an empty database. Does not drop the database that an earlier resource left, even if its recovery window ends.",
     user:
       "Follow the message. If the namespace or cluster was re-created, ask an administrator to set the class's `spec.recovery`. If several databases match, or you renamed the resource, select the database with `spec.providerId`. To do without the earlier data, follow the message's link to \"Skipping data\".",
   },
@@ -318,7 +321,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "An imported database is open to every tenant on the server, or the login in its Secret cannot use or alter objects that other roles own. This reason also appears until the operator can check for both problems.",
     operator:
-      "Keeps managing the database, and checks again after each poll. It does not change these grants or owners.",
+      "Keeps managing the database, and checks again after each poll. It does not itself correct the imported database's grants or object owners.",
     user: "Ask an administrator to run the statements in the message, or to follow the guide that it names.",
   },
   InvalidSpec: {
@@ -360,7 +363,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "The operator cannot keep a connection Secret up to date. The name is taken by a Secret that the resource does not own, the Secret is immutable, or another writer keeps changing it.",
     operator:
-      "Leaves the Secret unchanged and checks it again within 20 seconds. If another writer is the cause, undoes its changes at intervals that grow to 5 minutes.",
+      "Leaves the Secret unchanged and checks it again within 20 seconds. If something else keeps changing the Secret, undoes those changes at intervals that grow to 5 minutes.",
     user:
       "Choose another name in `spec.connectionSecretRef.name` or the user's `secretRef.name`, or delete an unrelated Secret so that the operator can create it. If you are renaming the resource that owns the Secret, follow the guide that the message names, and set that resource's `deletionPolicy` to `Retain` before you delete it. If another controller provides the password, let it write its own Secret, and name that Secret in `passwordSecretRef`.",
   },
@@ -369,7 +372,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "The Secret in a `passwordSecretRef` is missing, lacks its label or key, or holds a password that is invalid or shorter than the class's `allowed.minPasswordLength`.",
     operator: "Generates no password. A new login waits, and an existing login keeps its password.",
-    user: "Create or correct that Secret, as the message says.",
+    user: "Create or correct the Secret that `passwordSecretRef` names, as the message says.",
   },
   PasswordManaged: {
     actionBy: "user",
@@ -383,7 +386,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   CrdOutdated: {
     actionBy: "user",
     means: "The API server dropped a status field, because the installed CRD is older than the operator.",
-    operator: "Postpones the work that it cannot record, and writes the status again every 30 seconds.",
+    operator:
+      "Postpones any step that must save a status field that the installed CRD lacks, such as the progress of a restore. Tries to write the status again every 30 seconds.",
     user: "Ask an administrator to apply the CRDs of the operator's version. No restart is needed.",
   },
   ActorFailed: {
@@ -409,7 +413,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   BackedUp: {
     actionBy: "nobody",
     means:
-      "The database has a recent backup in its class's bucket. The message says what a trial restore has checked.",
+      "The database has a recent backup in its class's bucket. The message says what the operator has checked by restoring a backup into a temporary database.",
     operator:
       "Takes the next backup after the class's interval, and runs a trial restore after each `verifyInterval`.",
     user: "Nothing.",
@@ -425,14 +429,14 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means: "The last scheduled backup failed. The message has the cause.",
     operator:
       "Tries again with a backoff of up to an hour, and keeps the newest backup and the newest that passed a trial restore.",
-    user: "Correct the cause.",
+    user: "Correct the cause that the condition's message gives.",
   },
   BackupOverdue: {
     actionBy: "user",
     means: "The last backup is older than twice the class's backup interval, although no backup has failed.",
     operator: "Takes a backup when the database is available and its server has room for another Job.",
     user:
-      "Check `Ready`. If it is True, ask an administrator whether the server has more to back up than fits in an interval.",
+      "Check `Ready`. If it is True, ask an administrator whether the server has more to back up than it can finish within the class's backup interval.",
   },
   TrialFailed: {
     actionBy: "user",
@@ -453,7 +457,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "user",
     means:
       "The last backup is complete, but has objects that only an administrator can create, such as a foreign server.",
-    operator: "Goes on taking backups, but neither tests nor restores backups that have such objects.",
+    operator:
+      "Goes on taking backups, but neither tests nor restores backups with objects that only an administrator can create.",
     user:
       "Nothing, if you need these objects. To get the data back, ask an administrator to load the backup by hand.",
   },
@@ -466,7 +471,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   BackupsDisabled: {
     actionBy: "nobody",
     means: "The resource is `ObserveOnly`, its `backupPolicy` is `None`, or its class no longer has backups.",
-    operator: "Takes no backups. With `None`, all earlier backups expire.",
+    operator: "Takes no backups. With `backupPolicy: None`, all earlier backups expire.",
     user: "If the data matters, make the change that the message names.",
   },
 };
