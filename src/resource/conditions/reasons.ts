@@ -69,7 +69,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "Deletion is in progress. If `status.state` is `Finalized`, the operator has finished and other finalizers are holding the resource.",
     operator:
-      "Removes the finalizer once the database is gone, is closed to its users until it is dropped, or is marked as kept under `deletionPolicy: Retain`.",
+      "Removes the finalizer once the database is gone, is closed to its users until it is dropped, or is marked as retained, as with `deletionPolicy: Retain`.",
     user: "Wait.",
   },
   Paused: {
@@ -310,7 +310,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   DatabaseExists: {
     actionBy: "user",
     means:
-      "A database still exists from an earlier resource with the same name or Secret name. You may want its data, but the operator cannot automatically reuse that database for this resource. For example, the namespace was re-created, this resource's spec names another engine, or the database has moved to a server that the class does not list. If this resource is Ready, it is using a new database, which the operator created before it discovered the earlier one.",
+      "An earlier resource with the same name or Secret name left a database. You may want its data, but the operator cannot automatically reuse that database for this resource. For example, the namespace was re-created, this resource's spec names another engine, or the database has moved to a server that the class does not list. If this resource is Ready, it is using a new database, which the operator created before it discovered the earlier one.",
     operator:
       "Creates nothing, so that the application does not start on an empty database. Does not drop the database that an earlier resource left, even if its recovery window ends.",
     user:
