@@ -13,7 +13,7 @@ import type { ExternalDatabaseClass } from "../../src/api/class_schema.ts";
 import { serverOf } from "../../src/api/provider_id.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
 import type { KubeObject } from "../../src/demo/kube_api/types.ts";
-import { newServer, OPERATOR, sql, STORE } from "../e2e/postgres/support.ts";
+import { newServer, OPERATOR, RECORD_DATABASE, sql } from "../e2e/postgres/support.ts";
 import { CLASSES, RESOURCES, SECRETS } from "../e2e/providers/cluster.ts";
 import { INSTALLATIONS, operatorJobs } from "../e2e/support/local_jobs.ts";
 import { type MysqlServer, startMysql } from "../e2e/support/mysql.ts";
@@ -219,12 +219,12 @@ async function save(): Promise<void> {
     name: "postgres-1",
     provider: "postgres",
     identity: await identityOf("orders"),
-    records: texts(await sql(first, query, STORE)),
+    records: texts(await sql(first, query, RECORD_DATABASE)),
   }, {
     name: "postgres-2",
     provider: "postgres",
     identity: await identityOf("moved"),
-    records: texts(await sql(second, query, STORE)),
+    records: texts(await sql(second, query, RECORD_DATABASE)),
   }, {
     name: "mariadb",
     provider: "mysql",

@@ -1,5 +1,5 @@
 /**
- * Implements {@linkcode Bucket} with a store and age.
+ * Implements {@linkcode Bucket} with an object store and age.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import {
 } from "../bucket.ts";
 import type { Role } from "../role/role.ts";
 import { locationOf, roleArnOf } from "../store/location.ts";
-import { openStore } from "../store/open.ts";
+import { openObjectStore } from "../store/open.ts";
 import type { StreamerConfig } from "../streamer/streamer.ts";
 import { openDocument, sealDocument } from "./documents.ts";
 import { parseKeys } from "./keys.ts";
@@ -37,7 +37,7 @@ export async function openEncryptedBucket(
   const role = await roleOf(url, secret, clock, env);
   const location = locationOf(url, secret, encryption, role && (() => role.ownKeys()));
   const keys = await parseKeys(secret.ageIdentity);
-  const store = await openStore(location, clock, retryBriefly(clock));
+  const store = await openObjectStore(location, clock, retryBriefly(clock));
   return {
     list: (folder, signal) => collect(store.list(folder, signal)),
     folders: (signal) => collectFolders(store.folders(signal)),

@@ -78,7 +78,7 @@ export async function decryptStream(
   return guardReads(plain, (read) => read().catch(unlessOutage(changed)));
 }
 
-/** Returns a handler that replaces the errors of age, but not those of the store. */
+/** Returns a handler that replaces the errors of age, but not those of the object store. */
 function unlessOutage(replacement: Error): (error: unknown) => never {
   return (error) => {
     throw error instanceof BucketError ? error : replacement;

@@ -1,5 +1,5 @@
 /**
- * Implements {@linkcode Store} with a local folder.
+ * Implements {@linkcode ObjectStore} with a local folder.
  *
  * A shell makes every change. An operator with local Jobs may run programs, but has no permission to write files, and
  * does not know the folder when it starts.
@@ -10,13 +10,13 @@ import { readdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { messageOf, sentence } from "../../util/text.ts";
 import { BucketError, type ListedObject } from "../bucket.ts";
-import { absent, guardReads, type Store, type StoredObject } from "./store.ts";
+import { absent, guardReads, type ObjectStore, type StoredObject } from "./store.ts";
 
 /** Ends the name of a file that is still being written. */
 const PARTIAL = ".partial";
 
 /** Like a bucket, the folder must exist. Otherwise, a disk that is not mounted would look empty. */
-export class FolderStore implements Store {
+export class FolderStore implements ObjectStore {
   constructor(private readonly root: string) {}
 
   async *list(folder: string, signal: AbortSignal): AsyncIterable<ListedObject> {

@@ -1,5 +1,5 @@
 /**
- * Implements {@linkcode Store} with S3.
+ * Implements {@linkcode ObjectStore} with S3.
  *
  * @module
  */
@@ -20,7 +20,7 @@ import { FILES } from "../layout.ts";
 import type { S3Location } from "./location.ts";
 import { createS3Client, isTransient } from "./s3_client.ts";
 import { explainS3Error } from "./s3_errors.ts";
-import { absent, guardReads, type Store, type StoredObject } from "./store.ts";
+import { absent, guardReads, type ObjectStore, type StoredObject } from "./store.ts";
 import type { Retry } from "./retry.ts";
 
 type Bytes = ReadableStream<Uint8Array>;
@@ -30,7 +30,7 @@ const MAX_PARTS = 10_000;
 const MIN_PART_BYTES = 5 * 2 ** 20;
 
 /** The objects below a prefix. */
-export class S3Store implements Store {
+export class S3Store implements ObjectStore {
   readonly #client: S3Client;
 
   constructor(private readonly location: S3Location, clock: Clock, private readonly retry: Retry) {

@@ -14,7 +14,7 @@ export interface StoredObject {
 }
 
 /** Requests reject with a {@linkcode BucketError}. An object is stored either completely or not at all. */
-export interface Store {
+export interface ObjectStore {
   list(folder: string, signal: AbortSignal): AsyncIterable<ListedObject>;
   folders(signal: AbortSignal): AsyncIterable<string>;
   get(key: string, signal?: AbortSignal): Promise<StoredObject>;

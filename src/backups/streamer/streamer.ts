@@ -13,9 +13,9 @@ import { decryptStream, encryptStream } from "../encryption/streams.ts";
 import { FILES } from "../layout.ts";
 import type { DumpDigests } from "../manifest.ts";
 import type { Location } from "../store/location.ts";
-import { openStore } from "../store/open.ts";
+import { openObjectStore } from "../store/open.ts";
 import { retryThroughOutage } from "../store/retry.ts";
-import type { Store } from "../store/store.ts";
+import type { ObjectStore } from "../store/store.ts";
 import { PeerError, SharedFolder } from "./shared_folder.ts";
 
 type Upload = Extract<StreamTask, { direction: "upload" }> & { readonly recipient: string };
@@ -36,7 +36,7 @@ export async function runStreamer(
 ): Promise<ProgramExit> {
   const shared = new SharedFolder(folder, clock);
   const work = async () => {
-    const store = await openStore(config.location, clock, retryThroughOutage(clock, random));
+    const store = await openObjectStore(config.location, clock, retryThroughOutage(clock, random));
     await shared.waitForPeer();
     if (config.direction === "upload") return JSON.stringify(await upload(config, store, shared));
     await download(config, store, shared);
@@ -50,7 +50,7 @@ export async function runStreamer(
   }
 }
 
-async function upload(task: Upload, store: Store, shared: SharedFolder): Promise<DumpDigests> {
+async function upload(task: Upload, store: ObjectStore, shared: SharedFolder): Promise<DumpDigests> {
   const send = async (name: keyof DumpDigests) => {
     const requireComplete = new TransformStream<Uint8Array, Uint8Array>({
       flush() {
@@ -66,7 +66,7 @@ async function upload(task: Upload, store: Store, shared: SharedFolder): Promise
   return { dump: await send("dump"), privileges: await send("privileges") };
 }
 
-async function download(task: Download, store: Store, shared: SharedFolder): Promise<void> {
+async function download(task: Download, store: ObjectStore, shared: SharedFolder): Promise<void> {
   const receive = async (name: keyof DumpDigests, file: Deno.FsFile) => {
     const key = `${task.folder}/${FILES[name]}`;
     for await (
@@ -82,7 +82,7 @@ async function download(task: Download, store: Store, shared: SharedFolder): Pro
 }
 
 function exitFor(error: unknown): ProgramExit {
-  // A store reports the failure of its input as the cause of its own.
+  // An object store reports the failure of its input as the cause of its own.
   if (error instanceof BucketError && error.cause instanceof PeerError) return exitFor(error.cause);
   if (error instanceof Deno.errors.BrokenPipe) return exitFor(new PeerError());
   const message = messageOf(error);

@@ -18,7 +18,7 @@ const OWNER =
 /** What MariaDB's `ALL` adds. RDS withholds the first. */
 const OPTIONAL = ["DELETE HISTORY", "SHOW CREATE ROUTINE"];
 /** What the operator needs on its own schema. CREATE is used only once. */
-const STORE = ["CREATE", "SELECT", "INSERT", "DELETE"];
+const RECORD_PRIVILEGES = ["CREATE", "SELECT", "INSERT", "DELETE"];
 
 /** A line of SHOW GRANTS for all databases or for a pattern. */
 const GRANT = /^GRANT (.+?) ON (?:\*|[`"](.+)[`"])\.\* TO (\S+)/;
@@ -58,7 +58,10 @@ export async function checkPrivileges(
     ...grant(lacking(global, ["CREATE USER", "PROCESS"]), "*.*"),
     // The server takes all privileges on a database from one grant, so the statement names them all.
     ...grant(missing.length > 0 ? OWNER : [], newDatabases).map((sql) => `${sql} WITH GRANT OPTION`),
-    ...grant(lacking(onSchema, STORE.slice(1)).length > 0 ? STORE : [], `${SCHEMA}.*`),
+    ...grant(
+      lacking(onSchema, RECORD_PRIVILEGES.slice(1)).length > 0 ? RECORD_PRIVILEGES : [],
+      `${SCHEMA}.*`,
+    ),
   ];
   const admin = engine === "mysql" ? "CONNECTION_ADMIN" : "CONNECTION ADMIN";
   const canKill = lacking(global, [admin, "SUPER"]).length < 2 || await killProcedure(session) !== undefined;

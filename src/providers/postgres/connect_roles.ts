@@ -1,8 +1,8 @@
 /**
- * Gives the roles in the class parameter `connectRoles` the right to connect to the store and the class's databases.
+ * Gives the roles in the class parameter `connectRoles` the right to connect to the record database and the class's databases.
  *
  * The operator revokes only what it granted. A record lists those roles for its database. Classes can share a
- * store, so the comment on the store's schema lists them for each class.
+ * record database, so the comment on the record database's schema lists them for each class.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { asciiSql } from "../../util/pasted_sql.ts";
 import { askToRun } from "../sql/servers.ts";
 import type { DatabaseRecord } from "./record.ts";
 import type { Session } from "./session.ts";
-import { among, asRole, identifier, literal, STORE, STORES } from "./statements.ts";
+import { among, asRole, identifier, literal, RECORD_DATABASE, RECORD_DATABASES } from "./statements.ts";
 import { REACHES_TENANT } from "./usernames.ts";
 
 /** Returns SQL that selects the OID `role` and those of the roles that inherit its privileges. */
@@ -114,19 +114,19 @@ export function admitRoles(
 const byClass = z.record(z.string(), z.array(z.string())).catch({});
 
 /**
- * Returns SQL for the roles with a grant on the stores that `condition` selects. It omits operators, and roles that
- * have the privileges of one of the `roles`. A tenant can choose no store's name.
+ * Returns SQL for the roles with a grant on the record databases that `condition` selects. It omits operators, and roles that
+ * have the privileges of one of the `roles`. A tenant can choose no record database's name.
  */
-const STORE_GUESTS = (condition: string, roles: readonly string[]) =>
+const RECORD_DATABASE_GUESTS = (condition: string, roles: readonly string[]) =>
   `array(SELECT r.rolname::text FROM pg_database store, aclexplode(store.datacl) JOIN pg_roles r ON r.oid = grantee
-    WHERE store.datname ~ '${STORES}' AND ${condition} AND privilege_type = 'CONNECT'
+    WHERE store.datname ~ '${RECORD_DATABASES}' AND ${condition} AND privilege_type = 'CONNECT'
       AND NOT (r.rolsuper OR r.rolcreatedb AND r.rolcreaterole OR r.oid = store.datdba)
       AND NOT EXISTS (SELECT FROM pg_roles listed
         WHERE listed.rolname = ${among(roles)} AND pg_has_role(r.oid, listed.oid, 'USAGE')))`;
 
-/** How a class's `connectRoles` compare with the grants on the stores. */
-export interface StoreGrants {
-  /** The statements that bring the class's store up to date. To run them, hold the mutex on the store's name. */
+/** How a class's `connectRoles` compare with the grants on the record databases. */
+export interface RecordDatabaseGrants {
+  /** The statements that bring the class's record database up to date. To run them, hold the mutex on the record database's name. */
   readonly statements: readonly string[];
   /** The roles that other classes on the server admit, and this one does not. */
   readonly omitted: readonly string[];
@@ -143,12 +143,12 @@ export function omittedWarnings(omitted: readonly string[], listed: readonly str
   ];
 }
 
-/** Compares the `roles` of the class with this ID with the grants on the stores. */
-export async function storeGrants(
+/** Compares the `roles` of the class with this ID with the grants on the record databases. */
+export async function recordDatabaseGrants(
   session: Session,
   classId: string,
   roles: readonly string[],
-): Promise<StoreGrants> {
+): Promise<RecordDatabaseGrants> {
   const lacksGrant = LACKS_GRANT("accepted");
   const [row] = await session.query<
     Record<"name" | "owner" | "note", string> & Record<"accepted" | "here" | "elsewhere", string[]> & {
@@ -156,19 +156,19 @@ export async function storeGrants(
     }
   >(
     `SELECT datname::text AS name, pg_get_userbyid(datdba)::text AS owner, accepted, ${lacksGrant} AS lacks,
-      ${STORE_GUESTS("store.oid = d.oid", roles)} AS here,
-      ${STORE_GUESTS("store.oid <> d.oid", roles)} AS elsewhere,
-      coalesce(obj_description(to_regnamespace('${STORE}'), 'pg_namespace'), '') AS note
+      ${RECORD_DATABASE_GUESTS("store.oid = d.oid", roles)} AS here,
+      ${RECORD_DATABASE_GUESTS("store.oid <> d.oid", roles)} AS elsewhere,
+      coalesce(obj_description(to_regnamespace('${RECORD_DATABASE}'), 'pg_namespace'), '') AS note
     FROM pg_database d, (SELECT ${ACCEPTED(roles)} AS accepted) a WHERE datname = current_database()`,
   );
   const { name, owner, note, accepted, lacks, here, elsewhere } = row!;
   const { [classId]: before = [], ...others } = byClass.parse(tryParseJson(note));
   const ofOthers = Object.values(others).flat();
-  // The comment in another store cannot be read from here, so every grant on that store counts.
+  // The comment in another record database cannot be read from here, so every grant on that record database counts.
   const omitted = [...new Set([...here.filter((role) => ofOthers.includes(role)), ...elsewhere])].sort();
   if (!lacks && `${before}` === `${accepted}`) return { statements: [], omitted };
   const unneeded = before.filter((role) => !ofOthers.includes(role));
   const admitted = literal(JSON.stringify({ ...others, [classId]: accepted }));
-  const comment = `COMMENT ON SCHEMA ${STORE} IS ${admitted}`;
+  const comment = `COMMENT ON SCHEMA ${RECORD_DATABASE} IS ${admitted}`;
   return { statements: [...regrant(name, owner, unneeded, accepted), asRole(owner, comment)], omitted };
 }

@@ -15,7 +15,7 @@ import {
   urlOptions,
 } from "../sql/definition.ts";
 import { localeSchema, PER_DATABASE } from "./settings.ts";
-import { STORES } from "./statements.ts";
+import { RECORD_DATABASES } from "./statements.ts";
 
 const parameters = z.strictObject({
   ...urlOptions.shape,
@@ -28,7 +28,7 @@ const parameters = z.strictObject({
   ).transform((text) => text.match(/[^, ]+/g) ?? []).optional(),
   rebuildRecords,
   recordDatabase: z.string().regex(
-    new RegExp(STORES),
+    new RegExp(RECORD_DATABASES),
     "must be externaldatabase_ followed by up to 46 lowercase letters, digits and _",
   ).optional(),
   template: z.string().regex(/^[ -~]{1,63}$/, "must have 1 to 63 printable ASCII characters").optional(),

@@ -20,7 +20,7 @@ import { type Call, IDLE_SECONDS, POOL_IDLE_MS, POOL_SIZE, statementMs } from ".
 import { KeptConnection } from "../sql/kept_connection.ts";
 import { asTenantError, isStatementError, sqlState } from "./errors.ts";
 import { tlsOptions } from "../sql/tls.ts";
-import { identifier, STORE, STORES } from "./statements.ts";
+import { identifier, RECORD_DATABASE, RECORD_DATABASES } from "./statements.ts";
 
 /** Connections to the managed databases, for example to install extensions. The pool's go to the operator's own. */
 const TENANT_CONNECTIONS = 2;
@@ -45,7 +45,7 @@ export const MUTEX_CLASS = 0x45444201;
  * operator sends when it connects, and that connection poolers do not forward. Through a pooler, the
  * operator's timeouts would not apply, and its advisory locks would stay held after it disconnects.
  */
-export const IS_DIRECT = `(current_setting('${STORE}.direct', true) IS NOT DISTINCT FROM 'on')`;
+export const IS_DIRECT = `(current_setting('${RECORD_DATABASE}.direct', true) IS NOT DISTINCT FROM 'on')`;
 
 /** Options for {@linkcode ServerPool}. */
 export interface PoolOptions {
@@ -62,7 +62,7 @@ export interface PoolOptions {
  * can run on its own database.
  */
 const SETTINGS = [
-  `${STORE}.direct=on`,
+  `${RECORD_DATABASE}.direct=on`,
   `idle_session_timeout=${IDLE_SECONDS * 1_000}`,
   "search_path=pg_catalog",
   "quote_all_identifiers=off",
@@ -93,7 +93,7 @@ export class Session {
     private readonly onStatement: ((text: string) => void) | undefined,
     private readonly database: string,
     /** Whether the session is connected to the operator's own database. */
-    readonly inStore: boolean,
+    readonly inRecordDatabase: boolean,
   ) {}
 
   get encrypted(): boolean {
@@ -102,7 +102,9 @@ export class Session {
 
   /** Runs `work` on a second connection, as in {@linkcode ServerPool.runIn}. Do not nest calls. */
   alongside<T>(work: Work<T>, database = this.database): Promise<T> {
-    if (this.inStore && database === this.database) return this.pool.runInOrKept(this.call, database, work);
+    if (this.inRecordDatabase && database === this.database) {
+      return this.pool.runInOrKept(this.call, database, work);
+    }
     return this.pool.runIn(this.call, database, work);
   }
 
@@ -187,7 +189,7 @@ export class ServerPool {
   constructor(
     private readonly options: PoolOptions,
     /** The database to connect to, and the credentials if they are not the operator's. */
-    private target: Pick<Target, "database"> | Target = { database: STORE },
+    private target: Pick<Target, "database"> | Target = { database: RECORD_DATABASE },
     /** A connection to the operator's database, which serves the calls that a full server refuses. */
     private readonly kept?: KeptConnection<Session>,
   ) {
@@ -198,7 +200,7 @@ export class ServerPool {
    * Returns a pool that keeps `count` connections to the operator's `database`. Each backs up the one before it,
    * because a call needs a second connection to end the sessions that block its first.
    */
-  static keeping(options: PoolOptions, database = STORE, count = KEPT_CONNECTIONS): ServerPool {
+  static keeping(options: PoolOptions, database = RECORD_DATABASE, count = KEPT_CONNECTIONS): ServerPool {
     if (count === 0) return new ServerPool(options, { database });
     const kept = KeptConnection.hold<Session>({
       ...options,
@@ -283,8 +285,8 @@ export class ServerPool {
     const onAbort = () => release(false);
     signal.addEventListener("abort", onAbort, { once: true });
     const { database } = this.target;
-    const inStore = new RegExp(STORES).test(database);
-    const session = new Session(this, client, call, this.options.onStatement, database, inStore);
+    const inRecordDatabase = new RegExp(RECORD_DATABASES).test(database);
+    const session = new Session(this, client, call, this.options.onStatement, database, inRecordDatabase);
     let clean = false;
     try {
       if (!("user" in this.target) && !this.#writable.has(client)) await session.query(`SET ${READ_WRITE}`);

@@ -13,13 +13,13 @@ import { IS_CREATED, loginComment } from "./usernames.ts";
 import type { Locale } from "./settings.ts";
 
 /** The default name of the operator's own database, and the name of its schema there. */
-export const STORE = "externaldatabase";
+export const RECORD_DATABASE = "externaldatabase";
 /** A regular expression for the names of the operator's own databases. No tenant's database can have one. */
-export const STORES = `^${STORE}(_[a-z0-9_]{1,46})?$`;
+export const RECORD_DATABASES = `^${RECORD_DATABASE}(_[a-z0-9_]{1,46})?$`;
 /** A regular expression for the names of a database's siblings. See `catalog/siblings.ts`. */
 export const SIBLINGS = "^db_(staging|replaced|moved)__[a-z2-7]{20}_[0-9]{13}$";
 /** The table of records. */
-export const RECORDS = `${STORE}.records`;
+export const RECORDS = `${RECORD_DATABASE}.records`;
 
 /** Names that have a meaning to PostgreSQL, `pg_hba.conf`, PgBouncer or a cloud service. */
 export const SYSTEM_NAME =

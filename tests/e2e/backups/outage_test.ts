@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { BucketError } from "../../../src/backups/bucket.ts";
 import { locationOf } from "../../../src/backups/store/location.ts";
-import { openStore } from "../../../src/backups/store/open.ts";
+import { openObjectStore } from "../../../src/backups/store/open.ts";
 import { retryThroughOutage } from "../../../src/backups/store/retry.ts";
 import { type Clock, systemClock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
@@ -32,7 +32,7 @@ Deno.test("an outage of the bucket", async (t) => {
     s3.stop(status);
   };
   const retry = retryThroughOutage(clock, seededRandom(1));
-  const store = await openStore(locationOf(bucket.url, bucket.secret, undefined), systemClock, retry);
+  const store = await openObjectStore(locationOf(bucket.url, bucket.secret, undefined), systemClock, retry);
   using _ = { [Symbol.dispose]: () => store.close() };
   const download = async (interrupt: () => void) => {
     const chunks: Uint8Array[] = [];

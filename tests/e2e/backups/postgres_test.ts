@@ -11,10 +11,10 @@ import {
   newServer,
   OPERATOR,
   providerOn,
+  RECORD_DATABASE,
   requestFor,
   selectGroupOf,
   sql,
-  STORE,
   TRANSFER_MAJORS,
 } from "../postgres/support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
@@ -73,8 +73,10 @@ for (const [kind, major] of [["generated names", 15], ["chosen names", 18], ["an
       GRANT EXECUTE ON FUNCTION f TO ${reader.user}`);
       const access = () =>
         db.sql("SELECT p.*, proacl FROM pg_policies p, pg_proc WHERE proname = 'f' ORDER BY 3");
-      const state =
-        async () => [await leftovers(server), await sql(server, "TABLE externaldatabase.records", STORE)];
+      const state = async () => [
+        await leftovers(server),
+        await sql(server, "TABLE externaldatabase.records", RECORD_DATABASE),
+      ];
       const [granted, before] = [await access(), await state()];
       const backup = await db.backUp();
       assertNotMatch(JSON.stringify(backup.description), new RegExp(`SCRAM|verifier|c0py|${PASSWORD}`));
@@ -667,7 +669,11 @@ Deno.test("only a read-only default of the whole server keeps new data out", asy
     sql(server, `ALTER ${scope} SET default_transaction_read_only = ${value}`);
   await set("ROLE admin", "off");
   for (
-    const scope of [`DATABASE ${db.login.database}`, `ROLE ${db.login.user}`, `DATABASE ${STORE.database}`]
+    const scope of [
+      `DATABASE ${db.login.database}`,
+      `ROLE ${db.login.user}`,
+      `DATABASE ${RECORD_DATABASE.database}`,
+    ]
   ) await set(scope, "on");
   await using restarted = providerOn(server.urlOf(OPERATOR));
   const { id } = await restarted.create(requestFor(server), CALL);

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { pasteCure } from "../postgres/paste.ts";
-import { leftovers, newServer, OPERATOR, sql, STORE } from "../postgres/support.ts";
+import { leftovers, newServer, OPERATOR, RECORD_DATABASE, sql } from "../postgres/support.ts";
 import { outcome } from "../postgres/tenants.ts";
 import { SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
@@ -54,7 +54,7 @@ export async function undeleteScenarios(t: Deno.TestContext, kube: Kube): Promis
         '"purgeAt":"${
         new Date(Date.now() - minutes * 60_000).toISOString()
       }"') WHERE database = '${database}'`,
-      STORE,
+      RECORD_DATABASE,
     );
   const classWarns = (reason: string, id: string) =>
     until(`the class has the Warning ${reason}`, async () => {
@@ -81,7 +81,7 @@ export async function undeleteScenarios(t: Deno.TestContext, kube: Kube): Promis
         server,
         `SELECT round(extract(epoch FROM (record::json #>> '{lock,purgeAt}')::timestamptz - now()) / 3600)::int AS hours
         FROM externaldatabase.records WHERE database = '${login.database}'`,
-        STORE,
+        RECORD_DATABASE,
       );
       assertEquals(stored, { hours: 24 });
       await shared.apply("orphan", SPEC);

@@ -7,7 +7,7 @@ import { codeBlocks, read } from "../../docs/support.ts";
 import { probe } from "../../support/operator_process.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import { pasteAdvice } from "../postgres/paste.ts";
-import { newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "../postgres/support.ts";
+import { newServer, OPERATOR, providerOn, RECORD_DATABASE, requestFor, sql } from "../postgres/support.ts";
 import { outcome } from "../postgres/tenants.ts";
 import { CLASSES, TestCluster } from "../providers/cluster.ts";
 import { findBinary } from "../support/kube.ts";
@@ -62,7 +62,7 @@ Deno.test("connectRoles lets the platform back up and pool a server", async (t) 
   const admits = (role: string, ...names: string[]) =>
     cluster.until(
       `the grants of ${role}`,
-      async () => `${await grantsOf(role)}` === `${[...names, STORE.database].sort()}`,
+      async () => `${await grantsOf(role)}` === `${[...names, RECORD_DATABASE.database].sort()}`,
     );
   const create = (name: string, spec = {}) => cluster.create(name, { databaseName: name, ...spec });
   await Promise.all([
@@ -81,7 +81,7 @@ Deno.test("connectRoles lets the platform back up and pool a server", async (t) 
     // Repairs run one poll at a time, so a second repair of one database shows that the first poll's have ended.
     await sql(server, "REVOKE CONNECT ON DATABASE live FROM backup");
     await repaired();
-    assertEquals(await grantsOf("backup"), [STORE.database, "kept", "live", "locked"]);
+    assertEquals(await grantsOf("backup"), [RECORD_DATABASE.database, "kept", "live", "locked"]);
     await cluster.edit("paused", { paused: false });
     await cluster.edit("observed", { managementPolicy: "Full" });
     await admits("backup", "live", "kept", "locked", "paused", "observed");
@@ -140,7 +140,7 @@ ${codeBlocks(guide).find(({ language }) => language === "ini")!.text}`,
   );
   await step("a removed role loses its grants, and a tenant's role gets none", async () => {
     await sql(server, `CREATE ROLE team ROLE ${user}; CREATE ROLE monitor`);
-    await sql(server, `GRANT CONNECT ON DATABASE ${STORE.database} TO monitor`);
+    await sql(server, `GRANT CONNECT ON DATABASE ${RECORD_DATABASE.database} TO monitor`);
     await setRoles("team, backup");
     const granted = "SELECT 1 FROM pg_shdepend WHERE refobjid IN ('pgbouncer'::regrole, 'team'::regrole)";
     await cluster.until("the REVOKE", async () => (await sql(server, granted)).length === 0);

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
-import { leftovers, OPERATOR, sql, STORE } from "../postgres/support.ts";
+import { leftovers, OPERATOR, RECORD_DATABASE, sql } from "../postgres/support.ts";
 import { type Manifest, succeeds } from "../support/helm.ts";
 import { CLASSES, request, until } from "../support/namespace.ts";
 import type { PostgresServer } from "../support/postgres.ts";
@@ -151,7 +151,7 @@ Deno.test("kubectl edb drain", async (t) => {
         from,
         `UPDATE externaldatabase.records SET record = regexp_replace(regexp_replace(record,
         '(?<="purgeAt":)"[^"]*"', '${JSON.stringify(new Date())}'), '(?<="windowSeconds":)[0-9]+', '0', 'g')`,
-        STORE,
+        RECORD_DATABASE,
       );
       for (const app of [plain, rotating]) {
         await until("the purge", async () => !await hasDatabase(from, await app.secret()));
@@ -200,9 +200,9 @@ Deno.test("a drain loses no row if the operator is killed at each step", async (
   const all = await Promise.all(specs.map((spec) => App.create(rig, spec)));
   await succeeds(all[specs.indexOf(SPECS.rotating)]!.shell("kubectl edb rotate db"));
   await rig.configure(rig.from, CLASS);
-  for (const server of [rig.from, rig.to]) await sql(server, TRAP, STORE);
+  for (const server of [rig.from, rig.to]) await sql(server, TRAP, RECORD_DATABASE);
   const setTrap = async (write: typeof WRITES[number] | undefined) => {
-    if (write) await sql(rig[write.server], `INSERT INTO traps VALUES ('${write.pattern}')`, STORE);
+    if (write) await sql(rig[write.server], `INSERT INTO traps VALUES ('${write.pattern}')`, RECORD_DATABASE);
   };
   const kill = async () => {
     for (const [n, write] of WRITES.entries()) {
@@ -211,7 +211,7 @@ Deno.test("a drain loses no row if the operator is killed at each step", async (
       await until(`write ${n}`, isTrapped, 120_000);
       await rig.restart(async () => {
         if (write.isLost) await sql(server, `SELECT pg_terminate_backend(pid, 5000) ${TRAPPED}`);
-        await sql(server, "DELETE FROM traps", STORE);
+        await sql(server, "DELETE FROM traps", RECORD_DATABASE);
         await until("the write ends", async () => !await isTrapped());
         await setTrap(WRITES[n + 1]);
       });
@@ -244,14 +244,14 @@ Deno.test("a drain loses no row if the operator is killed at each step", async (
 Deno.test("a resource that is deleted just after the switch leaves no outdated Secret", async () => {
   await using stack = new AsyncDisposableStack();
   const rig = await startRig(stack);
-  await sql(rig.from, TRAP, STORE);
+  await sql(rig.from, TRAP, RECORD_DATABASE);
   for (const deletionPolicy of ["Delete", "Retain"]) {
     const app = await App.create(rig, { deletionPolicy });
-    await sql(rig.from, `INSERT INTO traps VALUES ('"retired"')`, STORE);
+    await sql(rig.from, `INSERT INTO traps VALUES ('"retired"')`, RECORD_DATABASE);
     const moving = app.shell(MOVE);
     await until("the switch", async () => (await sql(rig.from, `SELECT ${TRAPPED}`)).length > 0);
     await app.ns.delete("db");
-    await sql(rig.from, "DELETE FROM traps", STORE);
+    await sql(rig.from, "DELETE FROM traps", RECORD_DATABASE);
     await Promise.all([moving, app.ns.allGone()]);
     await app.ns.provision("db", app.spec);
     await app.assertOn(rig.to);
@@ -276,11 +276,11 @@ Deno.test("a move goes on if the spec is edited while the new server is prepared
   await using stack = new AsyncDisposableStack();
   const rig = await startRig(stack);
   const app = await App.create(rig);
-  await sql(rig.to, `${TRAP}; INSERT INTO public.traps VALUES ('"outcome":"open"')`, STORE);
+  await sql(rig.to, `${TRAP}; INSERT INTO public.traps VALUES ('"outcome":"open"')`, RECORD_DATABASE);
   const edit = async () => {
     await until("the new record", async () => (await sql(rig.to, `SELECT ${TRAPPED}`)).length > 0);
     await app.ns.apply("db", { ...app.spec, recoveryWindow: "3d" });
-    await sql(rig.to, "DELETE FROM traps", STORE);
+    await sql(rig.to, "DELETE FROM traps", RECORD_DATABASE);
   };
   await Promise.all([app.move(), edit()]);
 });

@@ -1,6 +1,6 @@
 /** Imports move once their old logins are kept out. Each step starts where the last one ended. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { RECORDS, STORE } from "../../../src/providers/postgres/statements.ts";
+import { RECORD_DATABASE, RECORDS } from "../../../src/providers/postgres/statements.ts";
 import { LONG } from "../../support/long.ts";
 import { leftBehindIn } from "../../support/points.ts";
 import { paste } from "../postgres/paste.ts";
@@ -131,7 +131,7 @@ Deno.test("an imported database", async (t) => {
         `UPDATE ${RECORDS} SET record = regexp_replace(record, '"purgeAt":"[^"]*"', '"purgeAt":"${
           new Date().toISOString()
         }"')`,
-        { database: STORE },
+        { database: RECORD_DATABASE },
       );
       let statement = "";
       await until("the advice", async () => {

@@ -3,7 +3,7 @@
 import pg from "pg";
 import { assertEquals, assertRejects } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { leftovers, sql, STORE } from "../postgres/support.ts";
+import { leftovers, RECORD_DATABASE, sql } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
 import { until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
@@ -132,7 +132,7 @@ const STORIES: Record<string, (rig: Rig) => Promise<void>> = {
       rig.from,
       `UPDATE externaldatabase.records
       SET record = regexp_replace(record, '(?<="purgeAt":)"[^"]*"', '${JSON.stringify(new Date())}')`,
-      STORE,
+      RECORD_DATABASE,
     );
     await until("the purge", async () => !(await leftovers(rig.from)).includes(`database ${database}`));
   },

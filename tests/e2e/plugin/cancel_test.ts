@@ -8,7 +8,7 @@ import { runDocument, shellEnv } from "../../docs/run.ts";
 import { readSection } from "../../docs/support.ts";
 import { readText } from "../../unit/cli/support.ts";
 import { App, isSleeping, MOVE, type Rig, startRig } from "../move/rig.ts";
-import { leftovers, sql, STORE } from "../postgres/support.ts";
+import { leftovers, RECORD_DATABASE, sql } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
 import { until } from "../support/namespace.ts";
 import type { PostgresServer } from "../support/postgres.ts";
@@ -275,7 +275,8 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
   await step("it is too late once a move has switched, and the status keeps what the move lost", async () => {
     await app.admin("CREATE ROLE auditor; GRANT SELECT ON orders TO auditor");
     // This keeps the operator from opening the new database.
-    const alter = (change: string) => sql(to, `ALTER TABLE externaldatabase.records ${change}`, STORE);
+    const alter = (change: string) =>
+      sql(to, `ALTER TABLE externaldatabase.records ${change}`, RECORD_DATABASE);
     {
       await using _held = await hold(to);
       await interrupt(app, MOVE, () => isSleeping(to));

@@ -1,7 +1,16 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { CALL, retryUntil } from "../../support/provider_calls.ts";
-import { logsIn, MAJORS, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
+import {
+  logsIn,
+  MAJORS,
+  newServer,
+  OPERATOR,
+  providerOn,
+  RECORD_DATABASE,
+  requestFor,
+  sql,
+} from "./support.ts";
 
 const [FIRST, SECOND] = ["first-Password/0123456789", "second-Password/0123456789"];
 
@@ -21,7 +30,7 @@ for (const major of MAJORS) {
     assertEquals([await logsIn(server, role, FIRST), await logsIn(server, role, SECOND)], [false, true]);
     // Make a password change fail, so that PostgreSQL logs the full statement. The log must not contain the
     // plaintext password.
-    await sql(server, "ALTER TABLE externaldatabase.records ADD CHECK (false) NOT VALID", STORE);
+    await sql(server, "ALTER TABLE externaldatabase.records ADD CHECK (false) NOT VALID", RECORD_DATABASE);
     const refused = await assertRejects(
       () => provider.logins.setPassword(id, { password: FIRST }, CALL),
       ProviderError,
@@ -34,7 +43,7 @@ for (const major of MAJORS) {
       "the statement should be logged",
     );
     assertMatch(log!.text, /STATEMENT: .*PASSWORD 'SCRAM/);
-    const [record] = await sql<{ record: string }>(server, "TABLE externaldatabase.records", STORE);
+    const [record] = await sql<{ record: string }>(server, "TABLE externaldatabase.records", RECORD_DATABASE);
     for (const password of [FIRST, SECOND]) assert(!(log!.text + record!.record).includes(password));
   });
 }

@@ -5,7 +5,7 @@ import type { Database } from "../../../src/providers/provider.ts";
 import { CALL, classOf, failure } from "../../support/provider_calls.ts";
 import { findings } from "../support/managed.ts";
 import { pasteAdvice } from "./paste.ts";
-import { OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
+import { OPERATOR, providerOn, RECORD_DATABASE, requestFor, sql } from "./support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
 
 const LOGIN = `LOGIN PASSWORD '${PASSWORD}'`;
@@ -120,8 +120,11 @@ onSharedServer(
     const { id, database } = await newTenant(server, plain);
     const afterListing = async (classId: string, connectRoles: string[]) => {
       await using provider = providerOn(server.urlOf(OPERATOR), { classId: () => classId, connectRoles });
-      assertEquals(await classOf(provider.grant(id.replace(database, STORE.database), CALL)), "absent");
-      return await outcome(server, { user: "backup", password: PASSWORD, ...STORE });
+      assertEquals(
+        await classOf(provider.grant(id.replace(database, RECORD_DATABASE.database), CALL)),
+        "absent",
+      );
+      return await outcome(server, { user: "backup", password: PASSWORD, ...RECORD_DATABASE });
     };
     assertEquals(await afterListing("first", ["backup"]), "ok");
     assertEquals(await afterListing("second", ["backup"]), "ok");

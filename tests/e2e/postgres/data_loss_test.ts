@@ -4,7 +4,7 @@ import { TestCluster } from "../providers/cluster.ts";
 import { runOrThrow } from "../support/process.ts";
 import { concurrently } from "../support/steps.ts";
 import { pasteCure } from "./paste.ts";
-import { leftovers, newServer, OPERATOR, sql, STORE } from "./support.ts";
+import { leftovers, newServer, OPERATOR, RECORD_DATABASE, sql } from "./support.ts";
 import { outcome } from "./tenants.ts";
 
 Deno.test("the operator on PostgreSQL neither loses data nor replaces it with an empty database", async (t) => {
@@ -82,7 +82,7 @@ Deno.test("the operator on PostgreSQL neither loses data nor replaces it with an
 
     async "a lost record is reported, and an adoption repairs it and keeps the Secret"() {
       const { id, login } = await create("forgotten");
-      await sql(server, "DELETE FROM externaldatabase.records WHERE database = 'forgotten'", STORE);
+      await sql(server, "DELETE FROM externaldatabase.records WHERE database = 'forgotten'", RECORD_DATABASE);
       await cluster.reports("forgotten", "Conflict", "no record");
       await cluster.grant(id);
       await cluster.edit("forgotten", { providerId: id });

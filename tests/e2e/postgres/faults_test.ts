@@ -11,10 +11,10 @@ import {
   MAJORS,
   OPERATOR,
   providerOn,
+  RECORD_DATABASE,
   requestFor,
   sharedServer,
   sql,
-  STORE,
 } from "./support.ts";
 
 const [PASSWORD, RENEWED] = ["first-0123456789abcdef", "second-0123456789abcdef"];
@@ -211,7 +211,7 @@ Deno.test("a locked database is busy, and the server cancels a slow statement", 
     server,
     `CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(60); END';
     CREATE TRIGGER slow BEFORE INSERT ON externaldatabase.records EXECUTE FUNCTION slow()`,
-    STORE,
+    RECORD_DATABASE,
   );
   const active = `SELECT 1 FROM pg_stat_activity WHERE application_name = 'externaldatabase-operator'
     AND state = 'active' AND query LIKE 'DELETE%'`;
@@ -221,7 +221,7 @@ Deno.test("a locked database is busy, and the server cancels a slow statement", 
   assertEquals(await classOf(provider.delete(id, CALL)), "busy");
   assertEquals(await changing, "retryable"); // statement_timeout rolled the change back.
   await retryUntil(() => sql(server, active), (rows) => rows.length === 0);
-  await sql(server, "DROP FUNCTION slow CASCADE", STORE);
+  await sql(server, "DROP FUNCTION slow CASCADE", RECORD_DATABASE);
   assertEquals((await provider.get(id, CALL)).sizeGb, 20);
   await retryUntil(() => provider.delete(id, CALL), () => true);
   assertEquals(await leftovers(server), []);

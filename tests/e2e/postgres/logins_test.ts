@@ -31,11 +31,11 @@ import {
   MAJORS,
   OPERATOR,
   providerOn,
+  RECORD_DATABASE,
   requestFor,
   REVOKE_MEMBERSHIPS,
   sharedServer,
   sql,
-  STORE,
 } from "./support.ts";
 import { newTenant, outcome } from "./tenants.ts";
 
@@ -405,7 +405,7 @@ test("the users of a lost record are shut out, and get new logins", async (f, se
   const database = await f.create();
   using migrator = await logIn(f, database, other(MIGRATOR));
   await migrator.sql("CREATE TABLE t (n int)");
-  await sql(server, "DELETE FROM externaldatabase.records", STORE);
+  await sql(server, "DELETE FROM externaldatabase.records", RECORD_DATABASE);
   await f.provider.tag(database.id, database.tags, CALL);
   await assertRefused(migrator.sql("SELECT 1"), "session ended");
   using writer = await logIn(f, database, WRITER);

@@ -11,7 +11,16 @@ import { RESOURCES, TestCluster } from "../providers/cluster.ts";
 import { concurrently } from "../support/steps.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
-import { leftovers, logsIn, MAJORS, newServer, OPERATOR, sql, STORE, withStore } from "./support.ts";
+import {
+  leftovers,
+  logsIn,
+  MAJORS,
+  newServer,
+  OPERATOR,
+  RECORD_DATABASE,
+  sql,
+  withStore,
+} from "./support.ts";
 
 /** A class that drops a database as soon as its resource is deleted. */
 const DROPPING = { provider: "postgres", defaults: { recoveryWindow: "0s" } };
@@ -235,10 +244,10 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
       await sql(first, "CREATE TABLE t AS SELECT 1 AS n", { ...login, database: name });
       await sql(first, `CREATE DATABASE clone TEMPLATE ${name} OWNER ${name}`);
       // The statements that pg_dumpall writes for the role and its database.
-      const [row] = await sql(first, "TABLE externaldatabase.records", STORE);
+      const [row] = await sql(first, "TABLE externaldatabase.records", RECORD_DATABASE);
       await withStore(second);
       const values = Object.values(row!).map((value) => `'${value}'`);
-      await sql(second, `INSERT INTO externaldatabase.records VALUES (${values})`, STORE);
+      await sql(second, `INSERT INTO externaldatabase.records VALUES (${values})`, RECORD_DATABASE);
       await sql(second, `CREATE ROLE ${name} LOGIN`);
       await sql(second, `GRANT ${name} TO "${OPERATOR.user}" WITH ADMIN OPTION`);
       await sql(second, `CREATE DATABASE ${name} OWNER ${name}`);

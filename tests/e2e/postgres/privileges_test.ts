@@ -14,10 +14,10 @@ import {
   newServer,
   OPERATOR,
   providerOn,
+  RECORD_DATABASE,
   requestFor,
   sharedServer,
   sql,
-  STORE,
 } from "./support.ts";
 import { hold } from "./tenants.ts";
 
@@ -121,7 +121,7 @@ Deno.test("an interrupted create stays unfinished while the server rejects the r
   await sql(
     server,
     `UPDATE externaldatabase.records SET record = replace(record, '"ready":true', '"ready":false')`,
-    STORE,
+    RECORD_DATABASE,
   );
   await sql(server, `ALTER ROLE "${OPERATOR.user}" NOCREATEDB`);
   await assertRejected(provider.finishCreate!(id, CALL), /^42501:/);

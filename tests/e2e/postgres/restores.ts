@@ -13,7 +13,7 @@ import { CALL } from "../../support/provider_calls.ts";
 import { runJob } from "../support/local_jobs.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 import { newCopy, openEnds } from "./copies.ts";
-import { OPERATOR, requestFor, sql, STORE } from "./support.ts";
+import { OPERATOR, RECORD_DATABASE, requestFor, sql } from "./support.ts";
 import { PASSWORD } from "./tenants.ts";
 
 /** A database, the UID of its resource, and a login that acts as its owner. */
@@ -67,7 +67,7 @@ export function restoring(server: PostgresServer, provider: PostgresProvider, li
       const [row] = await sql<{ record: string }>(
         server,
         `SELECT record FROM externaldatabase.records WHERE database = '${login.database}'`,
-        STORE,
+        RECORD_DATABASE,
       );
       return recordSchema.parse(JSON.parse(row!.record)).transfers;
     },

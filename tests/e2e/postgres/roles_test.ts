@@ -5,7 +5,7 @@ import type { PostgresProvider } from "../../../src/providers/postgres/provider.
 import { READER } from "../../support/logins.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
 import { pasteAdvice } from "./paste.ts";
-import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
+import { leftovers, newServer, OPERATOR, providerOn, RECORD_DATABASE, requestFor, sql } from "./support.ts";
 import { findings } from "../support/managed.ts";
 import { newTenant, outcome, PASSWORD } from "./tenants.ts";
 
@@ -17,10 +17,12 @@ for (const major of [14, 18] as const) {
     await using stack = new AsyncDisposableStack();
     const withRole = async (user: string, options: string) => {
       await sql(server, `CREATE ROLE ${user} LOGIN CREATEDB CREATEROLE PASSWORD 'secret' ${options}`);
-      const recordDatabase = `${STORE.database}_production`;
+      const recordDatabase = `${RECORD_DATABASE.database}_production`;
       return stack.use(providerOn(server.urlOf({ user, password: "secret" }), { recordDatabase }));
     };
-    const superuser = stack.use(providerOn(server.url, { recordDatabase: `${STORE.database}_admin` }));
+    const superuser = stack.use(
+      providerOn(server.url, { recordDatabase: `${RECORD_DATABASE.database}_admin` }),
+    );
     const staging = stack.use(providerOn(server.urlOf(OPERATOR)));
     const production = await withRole("production", "NOINHERIT");
     const first = await newTenant(server, superuser);
@@ -35,7 +37,7 @@ for (const major of [14, 18] as const) {
       ]);
       const stores = await sql<{ database: string }>(
         server,
-        `SELECT datname AS database FROM pg_database WHERE datname ~ '^${STORE.database}'`,
+        `SELECT datname AS database FROM pg_database WHERE datname ~ '^${RECORD_DATABASE.database}'`,
       );
       assertEquals(stores.length, 3);
       for (const provider of [superuser, staging, production]) {
@@ -79,7 +81,7 @@ for (const major of [14, 18] as const) {
     });
 
     await t.step("a role whose records were given to another owner does not start afresh", async () => {
-      await sql(server, `ALTER DATABASE ${STORE.database} OWNER TO admin`);
+      await sql(server, `ALTER DATABASE ${RECORD_DATABASE.database} OWNER TO admin`);
       await using restarted = providerOn(server.urlOf(OPERATOR));
       assertStringIncludes((await failure(listAll(restarted))).message, '"admin"');
       await pasteAdvice(server, (await findings(restarted)).closed);

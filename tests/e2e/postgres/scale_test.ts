@@ -7,7 +7,16 @@ import { systemClock as clock } from "../../../src/util/clock.ts";
 import { seed } from "../../fuzz/settings.ts";
 import { LONG } from "../../support/long.ts";
 import { CALL, listAll } from "../../support/provider_calls.ts";
-import { leftovers, MAJORS, OPERATOR, providerOn, requestFor, sharedServer, sql, STORE } from "./support.ts";
+import {
+  leftovers,
+  MAJORS,
+  OPERATOR,
+  providerOn,
+  RECORD_DATABASE,
+  requestFor,
+  sharedServer,
+  sql,
+} from "./support.ts";
 
 const COUNT = LONG ? 200 : 20;
 
@@ -174,7 +183,7 @@ Deno.test("slow size queries are skipped without hiding databases", async () => 
        ALTER FUNCTION pg_catalog.pg_database_size(oid) RENAME TO quick_size;
        CREATE FUNCTION pg_catalog.pg_database_size(oid) RETURNS bigint LANGUAGE plpgsql STRICT
          AS 'BEGIN PERFORM pg_sleep(60); RETURN 1; END'`,
-      STORE,
+      RECORD_DATABASE,
     );
     const { items, unreadable } = await listAll(hasty, request.tags);
     assertEquals([items.map((item) => [item.id, item.state, item.usedBytes]), unreadable], [
@@ -188,7 +197,7 @@ Deno.test("slow size queries are skipped without hiding databases", async () => 
   } finally {
     await provider.close();
     await hasty.close();
-    await sql(server, `DROP DATABASE ${STORE.database} WITH (FORCE)`);
+    await sql(server, `DROP DATABASE ${RECORD_DATABASE.database} WITH (FORCE)`);
   }
   assertEquals(await leftovers(server), []);
 });

@@ -3,14 +3,14 @@ import type { Subject } from "../../contract/provider/sql/subject.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import type { PostgresMajor } from "../support/postgres.ts";
 import { pasteAdvice } from "./paste.ts";
-import { leftovers, OPERATOR, providerOn, sharedServer, sql, STORE } from "./support.ts";
+import { leftovers, OPERATOR, providerOn, RECORD_DATABASE, sharedServer, sql } from "./support.ts";
 import { hold } from "./tenants.ts";
 
 export async function subjectOn(major: PostgresMajor): Promise<Subject> {
   const server = await sharedServer(major);
   const stack = new AsyncDisposableStack();
   const proxy = stack.use(new FaultProxy(server.port, postgresProtocol));
-  const store = stack.use(await hold(server, STORE));
+  const store = stack.use(await hold(server, RECORD_DATABASE));
   const url = server.urlOf(OPERATOR);
   const clear = async () => {
     await store.sql("UPDATE pg_database SET datistemplate = false WHERE datname ~ '^db_'");

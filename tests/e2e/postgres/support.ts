@@ -27,7 +27,7 @@ import { runOrThrow } from "../support/process.ts";
 export const OPERATOR = { user: "edb operator", password: "s3cret/?#@%" };
 
 /** The operator's own database, for {@linkcode sql}. */
-export const STORE = { database: "externaldatabase" };
+export const RECORD_DATABASE = { database: "externaldatabase" };
 
 /** Revokes every membership of the operator, except that in the role `legacy`. */
 export const REVOKE_MEMBERSHIPS = `DO $$ DECLARE held regrole; BEGIN
@@ -90,7 +90,7 @@ export async function leftovers(server: PostgresServer): Promise<string[]> {
     server,
     `SELECT 'role ' || rolname AS name FROM pg_roles WHERE rolname NOT LIKE 'pg\\_%'
        AND rolname NOT IN ('admin', '${OPERATOR.user}')
-     UNION ALL SELECT 'database ' || datname FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1', '${STORE.database}')
+     UNION ALL SELECT 'database ' || datname FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1', '${RECORD_DATABASE.database}')
      ORDER BY 1`,
   );
   return rows.map(({ name }) => name);

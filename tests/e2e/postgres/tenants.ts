@@ -11,7 +11,16 @@ import type { PostgresProvider } from "../../../src/providers/postgres/provider.
 import type { CreateRequest } from "../../../src/providers/provider.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
-import { leftovers, MAJORS, OPERATOR, providerOn, requestFor, sharedServer, sql, STORE } from "./support.ts";
+import {
+  leftovers,
+  MAJORS,
+  OPERATOR,
+  providerOn,
+  RECORD_DATABASE,
+  requestFor,
+  sharedServer,
+  sql,
+} from "./support.ts";
 
 export const PASSWORD = "tenant-0123456789";
 
@@ -63,8 +72,10 @@ export function onSharedServer(
     Deno.test(`PostgreSQL ${major}: ${name}`, async () => {
       const server = await sharedServer(major);
       await using provider = providerOn(server.urlOf(OPERATOR));
-      const state =
-        async () => [await leftovers(server), await sql(server, "TABLE externaldatabase.records", STORE)];
+      const state = async () => [
+        await leftovers(server),
+        await sql(server, "TABLE externaldatabase.records", RECORD_DATABASE),
+      ];
       const before = await state();
       await body(server, provider);
       assertEquals(await state(), before);

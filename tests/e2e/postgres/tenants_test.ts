@@ -13,7 +13,7 @@ import { dropImport } from "../support/imports.ts";
 import { cureFor } from "../support/managed.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 import { paste, pasteAdvice } from "./paste.ts";
-import { newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
+import { newServer, OPERATOR, providerOn, RECORD_DATABASE, requestFor, sql } from "./support.ts";
 import { hold, newTenant, onEveryDdl, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
 
 /** Returns what a class with this template would report about the server's set-up. */
@@ -107,7 +107,7 @@ onSharedServer(
     const [stored] = await sql<{ record: string }>(
       server,
       `SELECT record FROM externaldatabase.records WHERE key = '${database}'`,
-      STORE,
+      RECORD_DATABASE,
     );
     await sql(server, "CREATE DATABASE former", OPERATOR);
     await sql(server, `COMMENT ON DATABASE former IS 'externaldatabase/1 ${stored!.record}'`, OPERATOR);
@@ -246,23 +246,23 @@ Deno.test("replicas create the operator's database together, and refuse one that
     assertStringIncludes((await failure(listAll(provider))).message, expected);
   };
   await sql(server, "CREATE ROLE squatter");
-  await sql(server, `CREATE DATABASE ${STORE.database} OWNER squatter`);
+  await sql(server, `CREATE DATABASE ${RECORD_DATABASE.database} OWNER squatter`);
   await assertRefused("squatter");
-  await sql(server, `ALTER DATABASE ${STORE.database} OWNER TO "${OPERATOR.user}"`);
+  await sql(server, `ALTER DATABASE ${RECORD_DATABASE.database} OWNER TO "${OPERATOR.user}"`);
   await assertRefused("REVOKE CONNECT ON DATABASE externaldatabase FROM PUBLIC");
-  await sql(server, `DROP DATABASE ${STORE.database}`);
+  await sql(server, `DROP DATABASE ${RECORD_DATABASE.database}`);
 
   const made = await Promise.all([1, 2, 3, 4].map(async () => {
     await using replica = providerOn(server.urlOf(OPERATOR));
     return await replica.create(requestFor(server), CALL);
   }));
   assertEquals((await listAll(provider)).items.length, made.length);
-  await sql(server, `GRANT CONNECT ON DATABASE ${STORE.database} TO squatter`);
+  await sql(server, `GRANT CONNECT ON DATABASE ${RECORD_DATABASE.database} TO squatter`);
   assertEquals(await setupProblem(server), undefined);
   await sql(server, `CREATE ROLE team IN ROLE squatter ROLE ${made[0]!.access!.username}`);
   await assertRefused("FROM squatter");
 
-  await sql(server, `DROP DATABASE ${STORE.database} WITH (FORCE)`);
+  await sql(server, `DROP DATABASE ${RECORD_DATABASE.database} WITH (FORCE)`);
   const lost = await retryUntil(() => provider.get(made[0]!.id, CALL), () => true);
   assert(lost?.problem?.kind === "Conflict" && !(TAG.uid in lost.tags));
 });

@@ -8,7 +8,7 @@ import { dropImport } from "../support/imports.ts";
 import { cureFor, fixIn } from "../support/managed.ts";
 import { runOrThrow } from "../support/process.ts";
 import { paste, pasteAdvice, pasteCure } from "./paste.ts";
-import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
+import { leftovers, newServer, OPERATOR, providerOn, RECORD_DATABASE, requestFor, sql } from "./support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
 import { conflictOf } from "../../../src/resource/model/database.ts";
 
@@ -333,13 +333,21 @@ onSharedServer(
     const { id, login, database } = await newTenant(server, provider);
     await sql(server, "CREATE SCHEMA externaldatabase CREATE TABLE records (key text)", login);
     const where = `WHERE database = '${database}'`;
-    const [saved] = await sql(server, `SELECT record FROM externaldatabase.records ${where}`, STORE);
+    const [saved] = await sql(
+      server,
+      `SELECT record FROM externaldatabase.records ${where}`,
+      RECORD_DATABASE,
+    );
     const adopt = () => provider.tag(id, { [TAG.uid]: "next", [TAG.namespace]: "other" }, CALL);
     await adopt();
-    await sql(server, `UPDATE externaldatabase.records SET record = '${saved!.record}' ${where}`, STORE);
+    await sql(
+      server,
+      `UPDATE externaldatabase.records SET record = '${saved!.record}' ${where}`,
+      RECORD_DATABASE,
+    );
     const message = conflictOf(await provider.get(id, CALL));
     await assertRejects(() => pasteAdvice(server, message, { database }), Error, "cross-database");
-    await sql(server, fixIn(message).join("; "), STORE);
+    await sql(server, fixIn(message).join("; "), RECORD_DATABASE);
     assertEquals((await adopt()).state, "Available");
     await provider.delete(id, CALL);
   },
@@ -350,7 +358,7 @@ onSharedServer(
   async (server, provider) => {
     const { id, login, request } = await newTenant(server, provider, { databaseName: "shop" });
     for (const [tags, expected] of [[request.tags, "ok"], [{ [TAG.uid]: "other" }, BAD_PASSWORD]] as const) {
-      await sql(server, "DELETE FROM externaldatabase.records WHERE database = 'shop'", STORE);
+      await sql(server, "DELETE FROM externaldatabase.records WHERE database = 'shop'", RECORD_DATABASE);
       const lost = await provider.get(id, CALL);
       assertEquals([lost.id, lost.tags], [id, {}]);
       await assertRejected(provider.delete(id, CALL), /^Conflict:.*no record/);
@@ -415,7 +423,10 @@ Deno.test("healthy and locked databases survive pg_dumpall, and are absent until
 
   await using after = providerOn(`${restored.urlOf(OPERATOR)}?identity=${live.id.split("/")[0]}`);
   assertEquals(await classOf(after.get(live.id, CALL)), "absent");
-  assertEquals(await sql(restored, `SELECT 1 FROM pg_database WHERE datname = '${STORE.database}'`), []);
+  assertEquals(
+    await sql(restored, `SELECT 1 FROM pg_database WHERE datname = '${RECORD_DATABASE.database}'`),
+    [],
+  );
   // The dump would give the superuser the old server's password, and name it as the grantor of memberships.
   const script =
     `pg_dumpall -d "$0" | sed '/^ALTER ROLE admin /d; s/ GRANTED BY .*;/;/' | psql -Xq "$1" 2>&1`;
@@ -462,9 +473,9 @@ Deno.test("a forgotten replication slot causes a warning, also after a deletion,
   assertEquals(await warnings(), [warning]);
   await newTenant(server, provider);
 
-  await sql(server, "REVOKE SELECT ON pg_replication_slots FROM PUBLIC", STORE);
+  await sql(server, "REVOKE SELECT ON pg_replication_slots FROM PUBLIC", RECORD_DATABASE);
   assertEquals(await warnings(), []);
-  await sql(server, "GRANT SELECT ON pg_replication_slots TO PUBLIC", STORE);
+  await sql(server, "GRANT SELECT ON pg_replication_slots TO PUBLIC", RECORD_DATABASE);
 
   const follow = async (words: string) => paste(server, await cureFor(warning, words));
   await follow("max_slot_wal_keep_size");

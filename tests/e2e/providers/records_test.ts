@@ -6,7 +6,7 @@ import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { read } from "../../docs/support.ts";
 import { waitFor } from "../../support/provider_calls.ts";
-import { newServer, OPERATOR, sql, STORE } from "../postgres/support.ts";
+import { newServer, OPERATOR, RECORD_DATABASE, sql } from "../postgres/support.ts";
 import { findBinary } from "../support/kube.ts";
 import { connect, startMysql } from "../support/mysql.ts";
 import { CLASSES, RESOURCES, TestCluster } from "./cluster.ts";
@@ -23,7 +23,7 @@ const ENGINES = {
       spec: {},
       url: (_identity?: string) => server.urlOf(OPERATOR),
       lose: () => sql(server, "DROP DATABASE externaldatabase WITH (FORCE)"),
-      forget: () => sql(server, "DELETE FROM externaldatabase.records", STORE),
+      forget: () => sql(server, "DELETE FROM externaldatabase.records", RECORD_DATABASE),
       procedure: "LANGUAGE sql AS 'SELECT 1'",
       query: ({ username: user = "", password = "", database }: Secret, text: string) =>
         sql(server, text, { user, password, database }),

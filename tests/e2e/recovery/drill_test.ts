@@ -11,7 +11,7 @@ import { LONG } from "../../support/long.ts";
 import { backupsIn, leftBehindIn } from "../../support/points.ts";
 import { Reader } from "../docs/reader.ts";
 import { isSleeping, READER } from "../move/rig.ts";
-import { leftovers, OPERATOR, sql, STORE } from "../postgres/support.ts";
+import { leftovers, OPERATOR, RECORD_DATABASE, sql } from "../postgres/support.ts";
 import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
 import { CLASSES, classManifest, request } from "../support/namespace.ts";
 import { manifest } from "../support/operator.ts";
@@ -142,7 +142,10 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
       if (phase === "Filling") await until("the load waits", () => isSleeping(next));
       if (phase === "Committing") {
         const unopened = "SELECT FROM externaldatabase.records WHERE record::jsonb ? 'copy'";
-        await until("only the server knows", async () => (await sql(next, unopened, STORE)).length === 0);
+        await until(
+          "only the server knows",
+          async () => (await sql(next, unopened, RECORD_DATABASE)).length === 0,
+        );
       }
       await restart(async () => {
         if (phase === "Filling") await sql(next, "DROP ROLE hold");

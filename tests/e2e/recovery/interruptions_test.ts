@@ -3,7 +3,7 @@ import { assertEquals, assertNotEquals, assertRejects, assertStringIncludes } fr
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { backupsIn, leftBehindIn } from "../../support/points.ts";
 import { isSleeping } from "../move/rig.ts";
-import { leftovers, sql, STORE } from "../postgres/support.ts";
+import { leftovers, RECORD_DATABASE, sql } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
 import { GATE } from "../support/local_jobs.ts";
 import { until } from "../support/namespace.ts";
@@ -35,11 +35,11 @@ Deno.test("a lost server", async (t) => {
   /** Keeps a move between its switch and its opening, until only this server is listed. */
   const moveUntilOnly = async (survivor: typeof old) => {
     const table = "ALTER TABLE externaldatabase.records";
-    await sql(next, `${table} ADD CONSTRAINT unopened CHECK (record::jsonb ? 'copy')`, STORE);
+    await sql(next, `${table} ADD CONSTRAINT unopened CHECK (record::jsonb ? 'copy')`, RECORD_DATABASE);
     await request({ kind: "Move", version: "18" });
     await reaches("Finishing");
     await rig.configure(undefined, {}, [survivor]);
-    await sql(next, `${table} DROP CONSTRAINT unopened`, STORE);
+    await sql(next, `${table} DROP CONSTRAINT unopened`, RECORD_DATABASE);
     await ns.annotate("db", ANNOTATION.reconcile, `${survivor.port}`);
     await reaches("Complete");
   };

@@ -1,7 +1,7 @@
 /** Reads restore points as a user does, and makes servers lose data or go back in time. @module */
 import { assert } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { leftovers, sql, STORE } from "../postgres/support.ts";
+import { leftovers, RECORD_DATABASE, sql } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
 import { INSTALLATIONS } from "../support/local_jobs.ts";
 import { Namespace, request, until } from "../support/namespace.ts";
@@ -46,7 +46,7 @@ export async function purgeTimeOf(server: PostgresServer, { status }: ExternalDa
     server,
     `SELECT record::json #>> '{lock,purgeAt}' AS time FROM externaldatabase.records
     WHERE key = '${keyOf(status!.providerId!)}'`,
-    STORE,
+    RECORD_DATABASE,
   );
   return Date.parse(row!.time);
 }
@@ -62,7 +62,7 @@ export async function endWindow(server: PostgresServer, { status }: ExternalData
     `UPDATE externaldatabase.records SET record = regexp_replace(regexp_replace(record,
       '(?<="purgeAt":)"[^"]*"', '${JSON.stringify(new Date())}'), '(?<="windowSeconds":)[0-9]+', '0', 'g')
     WHERE key = '${keyOf(status!.providerId!)}' AND record ~ '"purgeAt"' RETURNING key`,
-    STORE,
+    RECORD_DATABASE,
   );
   assert(changed.length === 1, "the database is not locked");
 }

@@ -9,7 +9,15 @@ import { LOGIN } from "../postgres/copies.ts";
 import { newMove } from "../postgres/moves.ts";
 import { paste } from "../postgres/paste.ts";
 import { restoring } from "../postgres/restores.ts";
-import { leftovers, newServer, OPERATOR, providerOn, sql, STORE, withStore } from "../postgres/support.ts";
+import {
+  leftovers,
+  newServer,
+  OPERATOR,
+  providerOn,
+  RECORD_DATABASE,
+  sql,
+  withStore,
+} from "../postgres/support.ts";
 import { newTenant, outcome } from "../postgres/tenants.ts";
 import { runJob } from "../support/local_jobs.ts";
 import { cureFor } from "../support/managed.ts";
@@ -44,12 +52,12 @@ async function setUp(stack: AsyncDisposableStack) {
     isWritable: async () => await outcome(from, live.login, "INSERT INTO t VALUES (2)") === "ok",
     dropOld: () => sql(from, `DROP DATABASE ${database} WITH (FORCE)`),
     dropNew: () => sql(to, `DROP DATABASE ${database} WITH (FORCE)`),
-    loseRecord: () => sql(from, `DELETE FROM ${record}`, STORE),
+    loseRecord: () => sql(from, `DELETE FROM ${record}`, RECORD_DATABASE),
     /** Returns a function that puts the old server's record back as it is now. */
     async backUp() {
-      const [saved] = await sql(from, `SELECT record FROM ${record}`, STORE);
+      const [saved] = await sql(from, `SELECT record FROM ${record}`, RECORD_DATABASE);
       const update = `UPDATE ${record.replace("WHERE", () => `SET record = $r$${saved!.record}$r$ WHERE`)}`;
-      return () => sql(from, update, STORE);
+      return () => sql(from, update, RECORD_DATABASE);
     },
   };
   return f;

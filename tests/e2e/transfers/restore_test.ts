@@ -17,11 +17,11 @@ import {
   newServer,
   OPERATOR,
   providerOn,
+  RECORD_DATABASE,
   requestFor,
   selectGroupOf,
   sharedServer,
   sql,
-  STORE,
   TRANSFER_MAJORS,
 } from "../postgres/support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
@@ -467,7 +467,11 @@ withLive("replaced data that the record does not prove is listed and kept", asyn
   await db.sql("UPDATE t SET n = 2");
   await db.restore(copy);
   const { tags } = await provider.get(id, CALL);
-  await sql(server, `DELETE FROM externaldatabase.records WHERE database = '${db.login.database}'`, STORE);
+  await sql(
+    server,
+    `DELETE FROM externaldatabase.records WHERE database = '${db.login.database}'`,
+    RECORD_DATABASE,
+  );
   await provider.tag(id, tags, CALL);
   await db.undo();
   assertEquals(await db.rows({ database: db.login.database }), [2]);
@@ -529,7 +533,7 @@ Deno.test("a restore names what an administrator must do, and backups cover its 
   await restoring(server, seeded, db).restore(copy);
 
   await using backedUp = providerOn(server.urlOf(OPERATOR), { template: "seeded", connectRoles: ["backup"] });
-  await sql(server, `GRANT CONNECT ON DATABASE ${STORE.database} TO backup`);
+  await sql(server, `GRANT CONNECT ON DATABASE ${RECORD_DATABASE.database} TO backup`);
   for (const { id } of [db, copy]) await backedUp.grant(id, CALL);
   await restoring(server, backedUp, db).stage(copy);
   const url = server.urlOf({ user: "backup", password: PASSWORD });

@@ -4,7 +4,7 @@ import { delay } from "@std/async";
 import { newCopyRequest } from "../../../src/api/copy_request.ts";
 import type { TransferIntent } from "../../../src/api/transfer_request.ts";
 import { replacedIn } from "../../support/points.ts";
-import { STORE } from "../postgres/support.ts";
+import { RECORD_DATABASE } from "../postgres/support.ts";
 import { isReady } from "../support/namespace.ts";
 import { complete } from "./requests.ts";
 import type { Server } from "./servers.ts";
@@ -72,7 +72,7 @@ export async function restore(
 /** Checks that a locked database is kept for as long as its replaced data was promised, and skips that time. */
 export async function skipReplacedWindow(tenant: Tenant, server: Server, database: string): Promise<void> {
   const admin = (statement: string) =>
-    tenant.retry(() => server.admin(`${statement} WHERE database = '${database}'`, STORE.database));
+    tenant.retry(() => server.admin(`${statement} WHERE database = '${database}'`, RECORD_DATABASE.database));
   // The name of a replaced database ends with the time of its swap, in milliseconds.
   const windowEnds = `SELECT to_timestamp(split_part(name, '_', -1)::bigint / 1000 + "windowSeconds")
     FROM jsonb_to_recordset(record::jsonb #> '{transfers,replaced}') AS r (name text, "windowSeconds" int)
@@ -89,6 +89,6 @@ export async function endWindow(server: Server, database: string): Promise<void>
     `UPDATE externaldatabase.records SET record = regexp_replace(
       regexp_replace(record, '(?<="purgeAt":)"[^"]*"', '${now}'), '(?<="windowSeconds":)[0-9]+', '0', 'g')
     WHERE database = '${database}' AND ${PURGE_AT} > now()`,
-    STORE.database,
+    RECORD_DATABASE.database,
   );
 }

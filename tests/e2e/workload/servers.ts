@@ -8,7 +8,7 @@
  */
 // @ts-types="@types/pg"
 import pg from "pg";
-import { leftovers, newServer, OPERATOR, sql, STORE, withStore } from "../postgres/support.ts";
+import { leftovers, newServer, OPERATOR, RECORD_DATABASE, sql, withStore } from "../postgres/support.ts";
 import { connect, startMysql } from "../support/mysql.ts";
 
 /** The keys of a connection Secret that a login needs. */
@@ -84,7 +84,7 @@ export async function startPostgresServer(): Promise<Server> {
       };
     },
     async objects() {
-      const records = await sql(server, "SELECT database FROM externaldatabase.records", STORE);
+      const records = await sql(server, "SELECT database FROM externaldatabase.records", RECORD_DATABASE);
       return [...await leftovers(server), ...records.map(({ database }) => `record ${database}`)];
     },
     async crash() {

@@ -14,7 +14,7 @@ import { describeLock, DROP_BY_HAND } from "../../sql/undelete.ts";
 import { immutableSettings } from "../../sql/settings.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "../record.ts";
 import { formatVersion, versionOf } from "./versions.ts";
-import { identifier, SIBLINGS, STORES, SYSTEM_NAME } from "../statements.ts";
+import { identifier, RECORD_DATABASES, SIBLINGS, SYSTEM_NAME } from "../statements.ts";
 import {
   type CatalogRow,
   groupOf,
@@ -87,7 +87,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
 
 /** Returns whether the row has a database that a record with the row's key could describe. */
 function canHaveRecord(row: CatalogRow): boolean {
-  if (row.owner === null || row.claimed || new RegExp(STORES).test(row.name)) return false;
+  if (row.owner === null || row.claimed || new RegExp(RECORD_DATABASES).test(row.name)) return false;
   if (new RegExp(SIBLINGS).test(row.name)) return false;
   return isCreated(row.key) || (row.key === row.name && !row.template); // Templates cannot be imported.
 }

@@ -11,7 +11,7 @@ import { CHOSEN, GENERATED, IS_CREATED } from "../usernames.ts";
 import { IS_DIRECT, MUTEX_CLASS } from "../session.ts";
 import { HALF_DROPPED, literal, RECORDS, SIBLINGS } from "../statements.ts";
 import { STAMP } from "./stamp.ts";
-import { NO_RECORDS, type SetupRow, setupSql, type StoreOptions } from "./store.ts";
+import { NO_RECORDS, type RecordDatabaseOptions, type SetupRow, setupSql } from "./record_database.ts";
 
 /** The server details that every query returns. */
 export interface ServerInfoRow extends SetupRow {
@@ -101,20 +101,20 @@ const IS_READ_ONLY = `coalesce(
  * Returns the query for a server's ID, version and standby status. If the URL sets `identity`, the query
  * avoids `pg_control_system()`, which the operator may lack permission to call.
  */
-export const serverInfoSql = (identity: string | undefined, options: StoreOptions) =>
+export const serverInfoSql = (identity: string | undefined, options: RecordDatabaseOptions) =>
   `SELECT ${
     identity === undefined ? SYSTEM_IDENTIFIER : literal(identity)
   } AS identity, ${IS_DIRECT} AS direct, ${IS_READ_ONLY} AS read_only,
     current_setting('server_version_num')::int AS version, pg_is_in_recovery() AS standby, now() AS now,
     extract(epoch FROM pg_postmaster_start_time())::text AS boot, setup.* FROM (${setupSql(options)}) setup`;
 
-const STORE_OID = `(SELECT oid FROM pg_database WHERE datname = current_database())`;
+const RECORD_DATABASE_OID = `(SELECT oid FROM pg_database WHERE datname = current_database())`;
 
 /** Joins the database `d`, its siblings `s` and the chosen names `c` of its logins to `n`. */
 const JOINS = `LEFT JOIN pg_database d ON d.datname = n.name::name
 LEFT JOIN (SELECT key, json_object_agg(n, username) AS usernames FROM ${CHOSEN} chosen GROUP BY key) c ON c.key = n.key
 LEFT JOIN (SELECT pg_get_userbyid(datdba) AS owner, json_agg(json_build_object('name', datname,
-    'instance', ${STORE_OID} || '/' || oid, 'limit', datconnlimit) ORDER BY datname) AS siblings
+    'instance', ${RECORD_DATABASE_OID} || '/' || oid, 'limit', datconnlimit) ORDER BY datname) AS siblings
   FROM pg_database WHERE datname ~ '${SIBLINGS}' GROUP BY datdba) s
   ON s.owner = coalesce(r.owner::name, pg_get_userbyid(d.datdba))`;
 
@@ -140,7 +140,7 @@ const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner, c.usernames
   ${IS_CREATED("pg_get_userbyid(d.datdba)")} AS owner_created,
   (SELECT rolcanlogin FROM pg_roles WHERE oid = d.datdba) AS owner_can_log_in,
   ${STAMP("d.datdba")} AS stamp, ${LACKS_GRANT("f.connect_roles")} AS lacks_grant,
-  pg_get_userbyid(d.datdba)::text AS owner, ${STORE_OID} || '/' || d.oid AS instance,
+  pg_get_userbyid(d.datdba)::text AS owner, ${RECORD_DATABASE_OID} || '/' || d.oid AS instance,
   has_database_privilege('public', d.oid, 'CONNECT') AS public, d.datacl IS NULL AS pristine,
   d.datistemplate AS template, d.datallowconn AS connectable, d.datconnlimit AS limit,
   CASE WHEN d.oid IS NOT NULL THEN json_build_object('encoding', pg_encoding_to_char(d.encoding), 'locale', d.datctype,
@@ -148,7 +148,7 @@ const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner, c.usernames
   array(SELECT objid FROM pg_shdepend WHERE dbid = d.oid AND classid = 'pg_extension'::regclass) AS extensions,
   ${DEFAULT_GRANTEES} AS default_grantees,
   (hashtext(n.name)::bigint & 4294967295)::oid IN (SELECT objid FROM pg_locks WHERE locktype = 'advisory'
-    AND database = ${STORE_OID} AND classid = ${MUTEX_CLASS} AND objsubid = 2 AND granted
+    AND database = ${RECORD_DATABASE_OID} AND classid = ${MUTEX_CLASS} AND objsubid = 2 AND granted
     AND pid <> pg_backend_pid()) AS locked`;
 
 /**
@@ -179,8 +179,10 @@ const sizeOf = (measured: boolean) => measured ? SIZE : "NULL::int AS size";
  *
  * @param info The result of {@linkcode serverInfoSql}.
  */
-export const oneSql = (info: string, measured: boolean, inStore: boolean) =>
-  `WITH f AS (${info}), records AS NOT MATERIALIZED (SELECT * FROM ${inStore ? RECORDS : NO_RECORDS} r)
+export const oneSql = (info: string, measured: boolean, inRecordDatabase: boolean) =>
+  `WITH f AS (${info}), records AS NOT MATERIALIZED (SELECT * FROM ${
+    inRecordDatabase ? RECORDS : NO_RECORDS
+  } r)
 SELECT f.*, ${DETAILS}, ${sizeOf(measured)},
   EXISTS (SELECT 1 FROM records WHERE database = n.name AND key <> n.key) AS claimed,
   EXISTS (SELECT 1 FROM pg_roles WHERE rolname = coalesce(c.usernames ->> '0', $3)::name AND rolcanlogin) AS has_login
@@ -192,9 +194,9 @@ ${JOINS}`;
  * Returns the query for a page of records. $1 is the previous page's last key, $2 is the page size, and $3
  * lists strings that a record must contain. If there are none, it yields one row without a record.
  */
-export const pageSql = (info: string, measured: boolean, inStore: boolean) =>
+export const pageSql = (info: string, measured: boolean, inRecordDatabase: boolean) =>
   `WITH f AS (${info}), page AS (
-  SELECT * FROM ${inStore ? RECORDS : NO_RECORDS} r WHERE key > $1::text
+  SELECT * FROM ${inRecordDatabase ? RECORDS : NO_RECORDS} r WHERE key > $1::text
     AND NOT EXISTS (SELECT 1 FROM unnest($3::text[]) t WHERE strpos(record, t) = 0)
   ORDER BY key LIMIT $2
 )

@@ -65,7 +65,7 @@ import { visit } from "../users/visit.ts";
 import { writersOf } from "../users/writers.ts";
 import { drop } from "./drop.ts";
 
-/** Selects a tenant's login that can connect to database $1, such as one from a class with another store. */
+/** Selects a tenant's login that can connect to database $1, such as one from a class with another record database. */
 const TENANT_LOGIN =
   `SELECT rolname::text AS name FROM pg_roles r, pg_database d WHERE datname = $1 AND rolcanlogin
   AND ${IS_CREATED("rolname")} AND has_database_privilege(r.oid, d.oid, 'CONNECT') LIMIT 1`;

@@ -11,7 +11,7 @@ import { replacedOf, withRecreation } from "../catalog/siblings.ts";
 import { absent, mutexHeld } from "../errors.ts";
 import type { Server } from "../server/server.ts";
 import type { Session } from "../session.ts";
-import { HALF_DROPPED, reopenDatabase, revokeAccess, saveRecord, STORE } from "../statements.ts";
+import { HALF_DROPPED, RECORD_DATABASE, reopenDatabase, revokeAccess, saveRecord } from "../statements.ts";
 import { force } from "../users/access.ts";
 import { regainRoles } from "../users/altered_users.ts";
 import { admitRoles } from "../connect_roles.ts";
@@ -48,13 +48,13 @@ export function restrictAccess(server: Server, id: DatabaseId, call: Call): Prom
   });
 }
 
-/** Updates the grants of the class's `connectRoles` on a database, or on the store. */
+/** Updates the grants of the class's `connectRoles` on a database, or on the record database. */
 export function grant(server: Server, id: DatabaseId, call: Call): Promise<Database> {
-  if (id.name === (server.parameters.recordDatabase ?? STORE)) {
+  if (id.name === (server.parameters.recordDatabase ?? RECORD_DATABASE)) {
     return server.run(call, async (session) => {
       if (!await session.tryMutex(id.name)) throw mutexHeld();
-      await server.grantStore(session);
-      throw absent(id); // The store is no managed database.
+      await server.grantRecordDatabase(session);
+      throw absent(id); // The record database is no managed database.
     });
   }
   return withRoles(server, id, call, async (session, found) => {

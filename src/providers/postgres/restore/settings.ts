@@ -11,7 +11,7 @@ import { siblingPrefix } from "../catalog/siblings.ts";
 import { IS_TENANTS_OWN } from "../dump/sharing.ts";
 import { REFUSED, setClause } from "../server/tenant_settings.ts";
 import type { Session } from "../session.ts";
-import { identifier, literal, STORE } from "../statements.ts";
+import { identifier, literal, RECORD_DATABASE } from "../statements.ts";
 import { ownRoles } from "../users/users.ts";
 import { cannotRestore } from "../transfer/checks.ts";
 
@@ -92,10 +92,10 @@ export async function settingNotices(
     EXCEPTION WHEN raise_exception THEN NULL; WHEN ${REFUSED} THEN refused := refused || ${n}; END;`
   );
   const body = `DECLARE refused int[] := '{}'; BEGIN ${blocks.join(" ")}
-    PERFORM set_config('${STORE}.refused', refused::text, false); END`;
+    PERFORM set_config('${RECORD_DATABASE}.refused', refused::text, false); END`;
   await session.mutate(`DO ${literal(body)}`);
   const [row] = await session.query<{ refused: number[] }>(
-    `SELECT current_setting('${STORE}.refused')::int[] AS refused`,
+    `SELECT current_setting('${RECORD_DATABASE}.refused')::int[] AS refused`,
   );
   return row!.refused.map((n) => changes[n]!).map((change) =>
     `The operator may not carry over the setting ${printable(change.name)}. ` +

@@ -29,7 +29,7 @@ ORDER BY 1 LIMIT ${MAX_NAMED}`;
 
 /** Returns a warning if databases that have a record have such slots. */
 export async function forgottenSlotWarnings(session: Session): Promise<string[]> {
-  if (!session.inStore) return [];
+  if (!session.inRecordDatabase) return [];
   // An administrator may have hidden the slots from other roles. That must not take the server out of service.
   const slots = await session.query<Record<"name" | "database", string>>(FORGOTTEN)
     .catch((error: unknown) => sqlState(error) === FORBIDDEN ? [] : Promise.reject(error));

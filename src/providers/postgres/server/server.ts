@@ -19,9 +19,9 @@ import { DROPPED } from "../catalog/state.ts";
 import { checkServer } from "./checks.ts";
 import {
   omittedWarnings,
+  type RecordDatabaseGrants,
+  recordDatabaseGrants,
   refusedRole,
-  type StoreGrants,
-  storeGrants,
   unpinnedWarning,
 } from "../connect_roles.ts";
 import { absent, isStatementError, POOLER_ADVICE, sqlState } from "../errors.ts";
@@ -43,17 +43,17 @@ import { PublicSchema } from "./public_schema.ts";
 import type { ServerPool, Session } from "../session.ts";
 import type { Locale } from "../settings.ts";
 import { TemplateCheck } from "../catalog/template.ts";
-import { RECORDS, STORE } from "../statements.ts";
+import { RECORD_DATABASE, RECORDS } from "../statements.ts";
 import { Sizes } from "../catalog/sizes.ts";
 import {
   hasTable,
-  inspectStore,
+  inspectRecordDatabase,
   lostSql,
   platformRoles,
-  type StoreOptions,
-  storeProblem,
+  type RecordDatabaseOptions,
+  recordDatabaseProblem,
   templateProblem,
-} from "../catalog/store.ts";
+} from "../catalog/record_database.ts";
 import { formatVersion, type ServerVersion, versionOf } from "../catalog/versions.ts";
 
 const ACCEPTS_PLAINTEXT = "Connection Secrets require TLS, but the server also accepts logins without it. " +
@@ -64,12 +64,12 @@ const IS_READ_ONLY = "is read-only, because default_transaction_read_only is on,
   "Ask an administrator to check its free disk space and turn that setting off, or to move its databases.";
 
 /** The class parameters of the provider. */
-export interface PostgresParameters extends Locale, StoreOptions, UsernameParameters {
+export interface PostgresParameters extends Locale, RecordDatabaseOptions, UsernameParameters {
   /** Maximum number of concurrent connections of each user. */
   readonly connectionLimit?: number | undefined;
   /** The image that copies into this class's databases. `{major}` stands for the target's major version. */
   readonly jobImage?: string | undefined;
-  /** Identifies the class among those that share a store. */
+  /** Identifies the class among those that share a record database. */
   readonly classId?: (() => string) | undefined;
 }
 
@@ -85,7 +85,7 @@ const LOAD = `SELECT usename::text AS username, datname::text AS "databaseName",
 FROM pg_stat_activity WHERE usename IS NOT NULL AND datname IS NOT NULL GROUP BY 1, 2`;
 
 /** SQLSTATEs for a database and for a table that does not exist. */
-const STORE_GONE = ["3D000", "42P01"];
+const RECORD_DATABASE_GONE = ["3D000", "42P01"];
 
 function untrusted(problem: string): ProviderError {
   return new ProviderError("retryable", problem, { code: "SetupProblem" });
@@ -108,9 +108,9 @@ export class Server extends SqlServer<ServerInfo> {
   readonly #sizes: Sizes;
   readonly #plaintext: PlaintextCheck;
   /** Whether the operator's own database is known to exist and to be out of tenants' reach. */
-  #hasStore = false;
+  #hasRecordDatabase = false;
   #findings: Findings | undefined;
-  /** Whether the store's grants differed from `connectRoles` when they were last read. */
+  /** Whether the record database's grants differed from `connectRoles` when they were last read. */
   #needsGrants = false;
   #omittedRoles: readonly string[] = [];
   readonly #opening = new Semaphore(1);
@@ -141,62 +141,64 @@ export class Server extends SqlServer<ServerInfo> {
    * and a read uses the database in the server's URL instead.
    */
   async run<T>(call: Call, work: (session: Session) => Promise<T>, create = mutates(call.verb)): Promise<T> {
-    const known = this.#hasStore;
-    if (!known && !await this.#opening.run(() => this.#openStore(call, create), call.signal)) {
+    const known = this.#hasRecordDatabase;
+    if (!known && !await this.#opening.run(() => this.#openRecordDatabase(call, create), call.signal)) {
       return await this.pool.runIn(call, this.address.database, work);
     }
     try {
       return await this.pool.run(call, work);
     } catch (error) {
       // Check again after a lost connection too, because the server may come back from a backup.
-      const gone = STORE_GONE.includes(sqlState(error) ?? "");
-      if (gone || !(error instanceof ProviderError || isStatementError(error))) this.#hasStore = false;
+      const gone = RECORD_DATABASE_GONE.includes(sqlState(error) ?? "");
+      if (gone || !(error instanceof ProviderError || isStatementError(error))) {
+        this.#hasRecordDatabase = false;
+      }
       if (gone && known && !call.sent) return await this.run(call, work, create);
       throw error;
     }
   }
 
-  async #openStore(call: Call, create: boolean): Promise<boolean> {
-    if (this.#hasStore) return true;
+  async #openRecordDatabase(call: Call, create: boolean): Promise<boolean> {
+    if (this.#hasRecordDatabase) return true;
     const row = await this.pool.runInOrKept(call, this.address.database, async (session) => {
       // Refuse a standby, a pooler or a clone of another server before creating anything.
       if (create) this.#update(call, (await session.query<ServerInfoRow>(this.#infoSql))[0]);
-      return await inspectStore(session, this.parameters, create);
+      return await inspectRecordDatabase(session, this.parameters, create);
     });
-    const usable = row.store_open === true && storeProblem(row) === undefined;
+    const usable = row.store_open === true && recordDatabaseProblem(row) === undefined;
     if (create && !usable) {
-      throw untrusted(storeProblem(row) ?? "Another replica is preparing the server.");
+      throw untrusted(recordDatabaseProblem(row) ?? "Another replica is preparing the server.");
     }
     if (!usable) return false;
     this.pool.useStore(row.store!);
-    this.#hasStore = await this.pool.run(
+    this.#hasRecordDatabase = await this.pool.run(
       call,
       async (session) => {
         const exists = await hasTable(session, row.store_owner!, create);
         // Otherwise, a backup of the first database would fail until the next probe. Like the steps above, this is idempotent.
         if (create && row.connect_roles.length > 0 && await session.tryMutex(row.store!)) {
-          await session.query((await this.#storeGrants(session)).statements.join("; "));
+          await session.query((await this.#recordDatabaseGrants(session)).statements.join("; "));
         }
         return exists;
       },
     );
-    return this.#hasStore;
+    return this.#hasRecordDatabase;
   }
 
-  #storeGrants(session: Session): Promise<StoreGrants> {
+  #recordDatabaseGrants(session: Session): Promise<RecordDatabaseGrants> {
     const { classId, connectRoles = [] } = this.parameters;
-    return storeGrants(session, classId?.() ?? "", connectRoles);
+    return recordDatabaseGrants(session, classId?.() ?? "", connectRoles);
   }
 
-  /** Updates the grants on the store, whose mutex the session holds. */
-  async grantStore(session: Session): Promise<void> {
-    const { statements } = await this.#storeGrants(session);
+  /** Updates the grants on the record database, whose mutex the session holds. */
+  async grantRecordDatabase(session: Session): Promise<void> {
+    const { statements } = await this.#recordDatabaseGrants(session);
     if (statements.length > 0) await session.mutate(statements.join("; "));
     this.#needsGrants = false;
   }
 
   override get status(): ServerStatus {
-    const { identity: server, parameters: { recordDatabase: name = STORE } } = this;
+    const { identity: server, parameters: { recordDatabase: name = RECORD_DATABASE } } = this;
     return {
       ...super.status,
       ...(this.info?.unpinnedRoles ? { unpinnedRoles: this.info.unpinnedRoles } : {}),
@@ -220,7 +222,7 @@ export class Server extends SqlServer<ServerInfo> {
   async probe(call: Call): Promise<ServerInfo> {
     const ask = async (session: Session) => {
       this.#findings = await checkServer(session, this.address, this.parameters);
-      const grants = session.inStore ? await this.#storeGrants(session) : undefined;
+      const grants = session.inRecordDatabase ? await this.#recordDatabaseGrants(session) : undefined;
       this.#needsGrants = grants !== undefined && grants.statements.length > 0;
       this.#omittedRoles = grants?.omitted ?? [];
       return (await session.query<ServerInfoRow>(this.#infoSql, [], this.#prepares))[0];
@@ -250,7 +252,7 @@ export class Server extends SqlServer<ServerInfo> {
     const { identity } = this.info!;
     const ask = (session: Session) =>
       session.query<{ name: string; role: string; all: boolean }>(
-        lostSql(session.inStore, this.parameters),
+        lostSql(session.inRecordDatabase, this.parameters),
         [],
         true,
       );
@@ -289,7 +291,7 @@ export class Server extends SqlServer<ServerInfo> {
   /** Like {@linkcode get}, but reads whichever database has the id's name. */
   async named(call: Call, session: Session, id: DatabaseId): Promise<CatalogEntry> {
     const query = `SELECT key FROM ${RECORDS} WHERE database = $1 AND key <> $1`;
-    const [row] = session.inStore ? await session.query<{ key: string }>(query, [id.name]) : [];
+    const [row] = session.inRecordDatabase ? await session.query<{ key: string }>(query, [id.name]) : [];
     return await this.get(call, session, { ...id, derived: row?.key });
   }
 
@@ -301,7 +303,11 @@ export class Server extends SqlServer<ServerInfo> {
     const { name, server: identity } = id;
     const values = [keyOf(id), name, loginName(name)];
     const ask = (sizes: boolean) =>
-      session.query<CatalogRow>(oneSql(this.#infoSql, sizes, session.inStore), values, this.#prepares);
+      session.query<CatalogRow>(
+        oneSql(this.#infoSql, sizes, session.inRecordDatabase),
+        values,
+        this.#prepares,
+      );
     const [row] = await (call.verb === "delete" ? ask(false) : this.#sizes.rows(ask));
     const info = this.#trusted(call, row);
     if (info.identity !== identity) {
@@ -337,7 +343,11 @@ export class Server extends SqlServer<ServerInfo> {
     return await this.run(call, async (session) => {
       const values = [after, limit, fragments];
       const rows = await this.#sizes.rows((sizes) =>
-        session.query<CatalogRow>(pageSql(this.#infoSql, sizes, session.inStore), values, this.#prepares)
+        session.query<CatalogRow>(
+          pageSql(this.#infoSql, sizes, session.inRecordDatabase),
+          values,
+          this.#prepares,
+        )
       );
       const { identity } = this.#trusted(call, rows[0]);
       return { rows: rows.filter((row) => row.record !== null), identity };
@@ -347,7 +357,7 @@ export class Server extends SqlServer<ServerInfo> {
   /** Like `#update`, but throws if someone else could have written the records. */
   #trusted(call: Call, row: ServerInfoRow | undefined): ServerInfo {
     const info = this.#update(call, row);
-    const problem = storeProblem(row!);
+    const problem = recordDatabaseProblem(row!);
     if (problem !== undefined) throw untrusted(problem);
     return info;
   }
@@ -361,7 +371,7 @@ export class Server extends SqlServer<ServerInfo> {
         { code: "Pooler" },
       );
     }
-    if (storeProblem(row) !== undefined) this.#hasStore = false;
+    if (recordDatabaseProblem(row) !== undefined) this.#hasRecordDatabase = false;
     const version = versionOf(row.version);
     if (row.standby) this.refuseStandby(call, row.identity, formatVersion(version));
     return this.identified(call, {
@@ -370,7 +380,7 @@ export class Server extends SqlServer<ServerInfo> {
       version,
       versionName: formatVersion(version),
       release: { engine: "postgres", version: formatVersion(version) },
-      setupProblem: storeProblem(row) ?? templateProblem(row, this.parameters.template) ??
+      setupProblem: recordDatabaseProblem(row) ?? templateProblem(row, this.parameters.template) ??
         refusedRole(platformRoles(row), this.parameters.connectRoles) ??
         this.#findings?.setupProblem,
       readOnly: row.read_only ? `Server ${this.label} ${IS_READ_ONLY}` : undefined,

@@ -1,10 +1,10 @@
 /**
- * The operator's own database on each server (the store). It holds every record and every mutex.
+ * The operator's own database on each server (the record database). It holds every record and every mutex.
  * Tenants cannot connect to it, so they can neither forge a record nor hold a mutex.
  *
- * Roles that cannot act as each other need separate stores, which the class parameter `recordDatabase` names.
+ * Roles that cannot act as each other need separate record databases, which the class parameter `recordDatabase` names.
  *
- * The first mutation on a server creates the store. Reads create nothing, so that polling an empty server
+ * The first mutation on a server creates the record database. Reads create nothing, so that polling an empty server
  * does not get in the way of restoring a backup into it.
  *
  * @module
@@ -14,26 +14,34 @@ import { askToRun } from "../../sql/servers.ts";
 import { ACCEPTED, UNPINNED, type UnpinnedRole } from "../connect_roles.ts";
 import { sqlState } from "../errors.ts";
 import { CHOSEN, IS_TENANT, REACHES_TENANT } from "../usernames.ts";
-import { asRole, identifier, literal, RECORDS, SIBLINGS, STORE, STORES } from "../statements.ts";
+import {
+  asRole,
+  identifier,
+  literal,
+  RECORD_DATABASE,
+  RECORD_DATABASES,
+  RECORDS,
+  SIBLINGS,
+} from "../statements.ts";
 import type { Session } from "../session.ts";
 import { closeTemplate } from "./template.ts";
 
-/** Stands in for the table of records on a server that has no store. */
+/** Stands in for the table of records on a server that has no record database. */
 export const NO_RECORDS = "(SELECT '' AS key, '' AS database, '' AS owner, '' AS record WHERE false)";
 
-/** Whether tenants can reach the store or the class's template. */
+/** Whether tenants can reach the record database or the class's template. */
 export interface SetupRow {
   readonly operator: string;
-  /** The name of the class's store. It and the other `store_` columns are null if there is none. */
+  /** The name of the class's record database. It and the other `store_` columns are null if there is none. */
   readonly store: string | null;
   readonly store_owner: string | null;
   /** Whether the owner is the operator's role, or an administrator that it can act as. */
   readonly store_trusted: boolean | null;
   /** The statement that lets the operator's role succeed the owner, if that can be another operator's role. */
   readonly store_succession: string | null;
-  /** False if the store's creation was interrupted. */
+  /** False if the record database's creation was interrupted. */
   readonly store_open: boolean | null;
-  /** A role, quoted for SQL, through which tenants can connect to the store. */
+  /** A role, quoted for SQL, through which tenants can connect to the record database. */
   readonly store_guest: string | null;
   /** A role, quoted for SQL, through which tenants can connect to the template. */
   readonly template_guest: string | null;
@@ -49,12 +57,12 @@ export function platformRoles({ connect_roles = [], unpinned_roles = [] }: Setup
 }
 
 /** The class parameters that decide which databases the operator uses, and who can reach them. */
-export interface StoreOptions {
+export interface RecordDatabaseOptions {
   /** The database that new databases are created from. @default "template0" */
   readonly template?: string | undefined;
-  /** The name of the store. @default "externaldatabase" */
+  /** The name of the record database. @default "externaldatabase" */
   readonly recordDatabase?: string | undefined;
-  /** The roles that may connect to the store and to the class's databases. */
+  /** The roles that may connect to the record database and to the class's databases. */
   readonly connectRoles?: readonly string[] | undefined;
 }
 
@@ -74,7 +82,7 @@ const GUEST = (condition: string) =>
 
 /** Returns the query for a {@linkcode SetupRow}. It reads shared catalogs, so any session can ask. */
 export const setupSql = (
-  { template = "template0", recordDatabase = STORE, connectRoles = [] }: StoreOptions,
+  { template = "template0", recordDatabase = RECORD_DATABASE, connectRoles = [] }: RecordDatabaseOptions,
 ) =>
   `SELECT ${ACCEPTED(connectRoles)} AS connect_roles, ${UNPINNED(connectRoles)} AS unpinned_roles,
   session_user::text AS operator, datname::text AS store, pg_get_userbyid(datdba)::text AS store_owner,
@@ -92,11 +100,14 @@ export const setupSql = (
 
 /**
  * Returns the query for the tenants' databases that lack a record with readable tags. A manual duplicate, which has no grant
- * for the operator, does not count. Neither does a database of another role, if there is another store.
+ * for the operator, does not count. Neither does a database of another role, if there is another record database.
  * A record from a backup can name an owner whose chosen name has been reused, so the role's mark must match too.
  */
-export const lostSql = (inStore: boolean, { recordDatabase = STORE }: StoreOptions) =>
-  `WITH records AS NOT MATERIALIZED (SELECT * FROM ${inStore ? RECORDS : NO_RECORDS} r),
+export const lostSql = (
+  inRecordDatabase: boolean,
+  { recordDatabase = RECORD_DATABASE }: RecordDatabaseOptions,
+) =>
+  `WITH records AS NOT MATERIALIZED (SELECT * FROM ${inRecordDatabase ? RECORDS : NO_RECORDS} r),
 unrecorded AS MATERIALIZED (SELECT datname::text AS name, coalesce(chosen.key, pg_get_userbyid(datdba)::text) AS role, datdba, datacl
   FROM pg_database LEFT JOIN ${CHOSEN} chosen ON username = pg_get_userbyid(datdba) WHERE NOT EXISTS (SELECT FROM records
     WHERE owner = pg_get_userbyid(datdba)::text AND record LIKE '{%"tags":{%}'
@@ -104,15 +115,15 @@ unrecorded AS MATERIALIZED (SELECT datname::text AS name, coalesce(chosen.key, p
 SELECT name, role, NOT EXISTS (SELECT FROM records) AS "all" FROM unrecorded
 WHERE ${IS_TENANT("datdba")} AND name !~ '${SIBLINGS}'
   AND (name = role OR EXISTS (SELECT FROM aclexplode(datacl) JOIN pg_roles g ON g.oid = grantee WHERE rolcreatedb OR rolsuper))
-  AND (NOT EXISTS (SELECT FROM pg_database WHERE datname ~ '${STORES}' AND datname <> ${
+  AND (NOT EXISTS (SELECT FROM pg_database WHERE datname ~ '${RECORD_DATABASES}' AND datname <> ${
     literal(recordDatabase)
   })
     OR current_setting('is_superuser') = 'off' AND pg_has_role(datdba, 'MEMBER')
     OR EXISTS (SELECT FROM pg_auth_members WHERE roleid = datdba AND pg_get_userbyid(member) = session_user))
 ORDER BY name`;
 
-/** Returns why the operator cannot trust the store, and the fix. */
-export function storeProblem(row: SetupRow): string | undefined {
+/** Returns why the operator cannot trust the record database, and the fix. */
+export function recordDatabaseProblem(row: SetupRow): string | undefined {
   const { store, store_owner: owner, store_guest: guest } = row;
   const reserved = `Database ${store} is reserved for the operator's records`;
   if (row.store_trusted === false) {
@@ -142,14 +153,14 @@ const askToKeepOut = (role: string, sql: string) =>
 const LOST_RACE = ["42P04", "23505", "XX000"];
 
 /**
- * Returns the state of the store. If `create` is true, first creates the database or completes its creation.
+ * Returns the state of the record database. If `create` is true, first creates the database or completes its creation.
  * It accepts no connections until `PUBLIC` has lost access. A role that has replaced the owner lets itself in.
  *
  * These steps need no leadership check, because they are idempotent and touch no tenant's database.
  */
-export async function inspectStore(
+export async function inspectRecordDatabase(
   session: Session,
-  options: StoreOptions,
+  options: RecordDatabaseOptions,
   create: boolean,
 ): Promise<SetupRow> {
   const inspect = async () => (await session.query<SetupRow>(setupSql(options)))[0]!;
@@ -164,7 +175,9 @@ export async function inspectStore(
   const has = async (condition: string) => (await session.query(`SELECT 1 WHERE ${condition}`)).length > 0;
   if (create && row.store === null) {
     row = await step(
-      `CREATE DATABASE ${options.recordDatabase ?? STORE} TEMPLATE template0 ALLOW_CONNECTIONS false`,
+      `CREATE DATABASE ${
+        options.recordDatabase ?? RECORD_DATABASE
+      } TEMPLATE template0 ALLOW_CONNECTIONS false`,
     );
   }
   const { store, store_owner: owner, store_open: open, store_trusted: trusted } = row;
@@ -177,19 +190,20 @@ export async function inspectStore(
 }
 
 /**
- * Returns whether the store has the table of records. If `create` is true, creates it as the store's `owner` if
+ * Returns whether the record database has the table of records. If `create` is true, creates it as the record database's `owner` if
  * necessary. A role that has replaced the table's owner lets itself in.
  */
 export async function hasTable(session: Session, owner: string, create: boolean): Promise<boolean> {
   const [table] = await session.query<{ owner: string; writable: boolean }>(
     `SELECT pg_get_userbyid(relowner)::text AS owner, has_table_privilege(oid, 'INSERT') AS writable
-    FROM pg_class WHERE relnamespace = to_regnamespace('${STORE}') AND relname = 'records'`,
+    FROM pg_class WHERE relnamespace = to_regnamespace('${RECORD_DATABASE}') AND relname = 'records'`,
   );
   if (table === undefined ? !create : table.writable) return table !== undefined;
-  const define = `CREATE SCHEMA IF NOT EXISTS ${STORE};
+  const define = `CREATE SCHEMA IF NOT EXISTS ${RECORD_DATABASE};
     CREATE TABLE IF NOT EXISTS ${RECORDS} (key text COLLATE "C" PRIMARY KEY,
       database text COLLATE "C" NOT NULL UNIQUE, owner text COLLATE "C" NOT NULL, record text NOT NULL)`;
-  const grant = `GRANT USAGE ON SCHEMA ${STORE} TO SESSION_USER; GRANT ALL ON ${RECORDS} TO SESSION_USER`;
+  const grant =
+    `GRANT USAGE ON SCHEMA ${RECORD_DATABASE} TO SESSION_USER; GRANT ALL ON ${RECORDS} TO SESSION_USER`;
   const steps = table === undefined ? asRole(owner, `${define}; ${grant}`) : asRole(table.owner, grant);
   await session.query(`SET LOCAL lock_timeout = 0; SELECT pg_advisory_xact_lock(0); ${steps}`);
   return true;
