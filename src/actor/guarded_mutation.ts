@@ -73,7 +73,7 @@ export function guardedMutation<T>(
   options: MutationOptions,
   work: (mutation: Mutation) => Promise<T>,
 ): Promise<T> {
-  return run.env.client.withSlot(options.priority, run.call, async () => {
+  return run.env.client.withPermit(options.priority, run.call, async () => {
     const mutation = new Mutation(run, options);
     await mutation.verify();
     return await work(mutation);

@@ -50,13 +50,13 @@ export interface Transition {
 }
 
 /** Limits how many actors work at once. */
-export interface Slots {
+export interface Permits {
   /**
-   * Tries to give the runner a slot, and returns whether it has one. If not, queues the runner and calls its
-   * `resume` method when a slot is free.
+   * Tries to give the runner a permit, and returns whether it has one. If not, queues the runner and calls its
+   * `resume` method when a permit is free.
    */
   acquire(runner: ActorRunner): boolean;
-  /** Frees the runner's slot or its place in the queue. */
+  /** Frees the runner's permit or its place in the queue. */
   release(runner: ActorRunner): void;
   slowDown(): void;
 }
@@ -67,7 +67,7 @@ type WakeEvent = "resync" | "read.due" | "resource.specChanged";
 /** The dependencies that all runners share. */
 export interface RunnerEnv {
   /** Limits how many resources are reconciled at once. */
-  readonly slots: Slots;
+  readonly slots: Permits;
   /** Returns the current time and the state of the resource's provider account and class. */
   readonly view: (object: ExternalDatabase) => View;
   readonly operationEnv: (object: ExternalDatabase) => OperationEnv;
@@ -115,7 +115,7 @@ export class ActorRunner implements Host {
   finished = false;
   #actor: Actor<DatabaseMachine> | undefined;
   #lastSnapshot: DatabaseSnapshot | undefined;
-  /** The event to send to the actor once the reconcile queue gives this runner a slot. */
+  /** The event to send to the actor once the reconcile queue gives this runner a permit. */
   #queuedEvent: WakeEvent | undefined;
   /** Wakes a waiting actor, or restarts a crashed or hibernating one. */
   #timer: TimerId | undefined;
@@ -159,7 +159,7 @@ export class ActorRunner implements Host {
     return this.report?.state;
   }
 
-  /** Whether the runner is waiting for a slot in the reconcile queue. */
+  /** Whether the runner is waiting for a permit in the reconcile queue. */
   get queued(): boolean {
     return this.#queuedEvent !== undefined;
   }
@@ -195,7 +195,7 @@ export class ActorRunner implements Host {
     else if (error) throw error;
   }
 
-  /** Starts the actor as soon as the reconcile queue has a free slot. */
+  /** Starts the actor as soon as the reconcile queue has a free permit. */
   start(): void {
     this.#wake("resync");
   }
@@ -246,7 +246,7 @@ export class ActorRunner implements Host {
     if (this.env.slots.acquire(this)) this.resume();
   }
 
-  /** Starts or wakes the actor. Call this only once the runner holds a slot in the reconcile queue. */
+  /** Starts or wakes the actor. Call this only once the runner holds a permit in the reconcile queue. */
   resume(): void {
     const type = this.#queuedEvent ?? "resync";
     this.#queuedEvent = undefined;
@@ -306,7 +306,7 @@ export class ActorRunner implements Host {
   /** Stops the actor for good. */
   stop(): void {
     this.#stopActor();
-    this.#releaseSlot();
+    this.#releasePermit();
     this.hibernating = false;
     this.finished = true;
     this.#setReport(undefined, "stop");
@@ -334,7 +334,7 @@ export class ActorRunner implements Host {
     if (snapshot.status === "done") {
       this.finished = true;
       this.#stopActor();
-      this.#releaseSlot();
+      this.#releasePermit();
       this.env.onWaiting(this, ctx);
       this.env.onFinal(this, ctx);
     } else if (waiting) this.#whileWaiting(snapshot, meta, report);
@@ -374,11 +374,11 @@ export class ActorRunner implements Host {
       Math.min((wakeAt - now) * (1 + this.env.random.next() / 10), this.#choreAt - now),
       wakeAt === operationAt ? "read.due" : "resync",
     );
-    this.#releaseSlot();
+    this.#releasePermit();
     this.env.onWaiting(this, ctx);
   }
 
-  #releaseSlot(): void {
+  #releasePermit(): void {
     this.#queuedEvent = undefined;
     this.env.slots.release(this);
   }
@@ -432,7 +432,7 @@ export class ActorRunner implements Host {
   #crashed(error: unknown): void {
     const { clock, random } = this.env;
     this.#stopActor();
-    this.#releaseSlot();
+    this.#releasePermit();
     this.hibernating = false;
     this.stores.resource.actorCrashed();
     if (clock.monotonic() - this.#startedAt > HEALTHY_MS) this.#crashes = 0;

@@ -1,14 +1,14 @@
 /**
  * Limits how many resources are reconciled at once, and decides which one is next.
  *
- * Each resource has a runner, which must take one of a limited number of slots before it runs the resource's
- * actor. The runner frees the slot whenever the actor waits, for example for provisioning or a retry. Each
- * provider account has its own slots, so a slow account does not delay the others.
+ * Each resource has a runner, which must take one of a limited number of permits before it runs the resource's
+ * actor. The runner frees the permit whenever the actor waits, for example for provisioning or a retry. Each
+ * provider account has its own permits, so a slow account does not delay the others.
  *
  * @module
  */
 import type { ProviderAccount } from "../account/account.ts";
-import type { ActorRunner, Slots } from "../actor/runner.ts";
+import type { ActorRunner, Permits } from "../actor/runner.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { isAbandoned } from "../statechart/guards/deletion.ts";
 import { isEdited, isTerminating } from "../resource/model/resource.ts";
@@ -32,12 +32,12 @@ type Kind = typeof KINDS[number];
  * Number of resources reconciled at once per provider account. An account with a higher concurrency limit
  * uses that limit instead.
  */
-const MIN_SLOTS = 64;
+const MIN_PERMITS = 64;
 /**
  * Each kind of work can reconcile this many resources at once, even if the provider account is at its limit.
  * Otherwise, more urgent kinds could block it indefinitely.
  */
-const GUARANTEED_SLOTS = 8;
+const GUARANTEED_PERMITS = 8;
 /**
  * After the API server throttles a request, only spec edits are reconciled for this many milliseconds. This
  * is twice the usual `Retry-After`, so that throttled edits are retried before other work resumes.
@@ -51,7 +51,7 @@ const BATCH_SIZE = 100;
 /** The queue for one kind of work, such as creates, in one provider account. */
 class Lane {
   active = 0;
-  /** Number of runners that hold a slot, for each namespace that has any. */
+  /** Number of runners that hold a permit, for each namespace that has any. */
   readonly #activeIn = new Map<string, number>();
   /**
    * The waiting runners, grouped by namespace. Namespaces and their runners are served in insertion order.
@@ -79,7 +79,7 @@ class Lane {
     return this.#activeIn.get(namespace) ?? 0;
   }
 
-  /** Records that a runner took or freed a slot. */
+  /** Records that a runner took or freed a permit. */
   count({ object: { metadata: { namespace } } }: ActorRunner, change: 1 | -1): void {
     this.active += change;
     const active = this.activeIn(namespace) + change;
@@ -100,8 +100,8 @@ class Lane {
   }
 }
 
-/** Grants slots to runners by kind of work, then by namespace, then in order of arrival. */
-export class ReconcileQueue implements Slots {
+/** Grants permits to runners by kind of work, then by namespace, then in order of arrival. */
+export class ReconcileQueue implements Permits {
   /** Each provider account's queues, one per kind of work, in the order of {@linkcode KINDS}. */
   readonly #lanes = new WeakMap<ProviderAccount, readonly Lane[]>();
   readonly #active = new Map<ActorRunner, Lane>();
@@ -123,7 +123,7 @@ export class ReconcileQueue implements Slots {
     // A resource that no longer exists skips the queue, so that its runner is removed promptly. This adds
     // little load, because stopping its actor rarely takes an API call.
     const granted = runner.stores.resource.removed !== undefined ||
-      (!this.#backlogged.has(account) && this.#hasSlot(account, lane) &&
+      (!this.#backlogged.has(account) && this.#hasPermit(account, lane) &&
         this.#isWithinShare(account, lane, runner.object.metadata.namespace));
     if (granted) this.#grant(runner, lane);
     else if (this.#waiting.get(runner) !== lane) {
@@ -146,7 +146,7 @@ export class ReconcileQueue implements Slots {
   slowDown(): void {
     // Pause the queue only if many resources are being reconciled. For a few, their own retry backoff reduces
     // the load enough.
-    if (this.#active.size > GUARANTEED_SLOTS) this.#pausedUntil = this.clock.monotonic() + PAUSE_MS;
+    if (this.#active.size > GUARANTEED_PERMITS) this.#pausedUntil = this.clock.monotonic() + PAUSE_MS;
   }
 
   get #isPaused(): boolean {
@@ -158,10 +158,10 @@ export class ReconcileQueue implements Slots {
     return this.#lanes.get(account)!;
   }
 
-  #hasSlot(account: ProviderAccount, lane: Lane): boolean {
+  #hasPermit(account: ProviderAccount, lane: Lane): boolean {
     if (lane.kind !== "edit" && this.#isPaused) return false;
     const active = this.#lanesOf(account).reduce((sum, { active }) => sum + active, 0);
-    return active < Math.max(MIN_SLOTS, account.limiter.concurrency) || lane.active < GUARANTEED_SLOTS;
+    return active < Math.max(MIN_PERMITS, account.limiter.concurrency) || lane.active < GUARANTEED_PERMITS;
   }
 
   /** A namespace can always reconcile one resource of each kind, so that none of its own work starves. */
@@ -170,10 +170,10 @@ export class ReconcileQueue implements Slots {
     return active < account.client.shares.limitOf("reconciles") || lane.activeIn(namespace) === 0;
   }
 
-  /** Removes and returns the most urgent runner that can have a slot now, with its queue. */
+  /** Removes and returns the most urgent runner that can have a permit now, with its queue. */
   #next(account: ProviderAccount): [ActorRunner, Lane] | undefined {
     for (const lane of this.#lanesOf(account)) {
-      if (lane.isEmpty || !this.#hasSlot(account, lane)) continue;
+      if (lane.isEmpty || !this.#hasPermit(account, lane)) continue;
       const runner = lane.shift((namespace) => this.#isWithinShare(account, lane, namespace));
       if (runner !== undefined) return [runner, lane];
     }
@@ -192,7 +192,7 @@ export class ReconcileQueue implements Slots {
   }
 
   /**
-   * Schedules handing free slots to waiting runners. A timer is used so that one actor never runs
+   * Schedules handing free permits to waiting runners. A timer is used so that one actor never runs
    * synchronously inside another actor's transition.
    */
   #schedule(ms = 0): void {

@@ -9,11 +9,11 @@ export class Semaphore {
   #free: number;
   readonly #waiting = new Set<() => void>();
 
-  constructor(slots: number) {
-    this.#free = slots;
+  constructor(permits: number) {
+    this.#free = permits;
   }
 
-  /** Runs `work` when a slot is free. Rejects with the signal's reason if it aborts first. */
+  /** Runs `work` when a permit is free. Rejects with the signal's reason if it aborts first. */
   async run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     await this.#acquire(signal);
     try {

@@ -23,10 +23,10 @@ export interface CallContext {
   readonly onCall?: ((call: ProviderCall) => void) | undefined;
   /** The last read of each database, by ID. A change is refused if the database was tagged or renamed since. */
   reads?: Map<string, { readonly sentAt: number; readonly identifier?: string | undefined }>;
-  /** Set while the operation holds a concurrency slot. Taking it has `prepaid` the first call's rate limit. */
-  slot?: { prepaid: boolean } | undefined;
-  /** How long the operation waited for that slot, until the span of its first call has reported it. */
-  slotWaitMs?: number | undefined;
+  /** Set while the operation holds a concurrency permit. Taking it has `prepaid` the first call's rate limit. */
+  permit?: { prepaid: boolean } | undefined;
+  /** How long the operation waited for that permit, until the span of its first call has reported it. */
+  permitWaitMs?: number | undefined;
   /** The namespace's shares that the operation holds. */
   shares?: Set<string>;
 }

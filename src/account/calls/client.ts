@@ -188,14 +188,14 @@ export class ProviderClient {
    * Runs `work` as one of the concurrent calls that the rate limiter allows. Provider calls that `work` makes
    * with `context` do not count toward that limit again.
    */
-  withSlot<T>(priority: Priority, context: CallContext, work: () => Promise<T>): Promise<T> {
+  withPermit<T>(priority: Priority, context: CallContext, work: () => Promise<T>): Promise<T> {
     const { clock, limiter, tracing = noTracing } = this.#o;
     const queuedAt = clock.monotonic();
     const timed = () => {
-      if (tracing.enabled) context.slotWaitMs = clock.monotonic() - queuedAt;
+      if (tracing.enabled) context.permitWaitMs = clock.monotonic() - queuedAt;
       return work();
     };
-    return this.shares.run("slots", context, () => limiter.withSlot(priority, context, tracing.bind(timed)))
+    return this.shares.run("slots", context, () => limiter.withPermit(priority, context, tracing.bind(timed)))
       .catch(retryIfFull);
   }
 
@@ -480,8 +480,8 @@ export class ProviderClient {
   ): Promise<TimedResponse<T>> {
     const { clock, limiter, metrics, callTimeoutMs, account, tracing = noTracing } = this.#o;
     const { databaseClass } = this;
-    const queuedAt = clock.monotonic() - (context.slotWaitMs ?? 0);
-    context.slotWaitMs = undefined;
+    const queuedAt = clock.monotonic() - (context.permitWaitMs ?? 0);
+    context.permitWaitMs = undefined;
     const report = (finished: ProviderCall) => {
       account.onCall?.(finished);
       context.onCall?.(finished);
@@ -535,10 +535,14 @@ export class ProviderClient {
     const sendInTurn = tracing.bind(() =>
       verb === "transfer" ? this.shares.withDatabase(id!, context, sendInPool) : sendInPool()
     );
-    // The `info` call takes no concurrency slot. Otherwise, operations that hold all slots while they wait
+    // The `info` call takes no concurrency permit. Otherwise, operations that hold all permits while they wait
     // for its result would deadlock.
-    const needsSlot = verb !== "info";
-    return this.shares.run("slots", context, () => limiter.run(priority, context, sendInTurn, { needsSlot }))
+    const needsPermit = verb !== "info";
+    return this.shares.run(
+      "slots",
+      context,
+      () => limiter.run(priority, context, sendInTurn, { needsPermit }),
+    )
       .catch(retryIfFull);
   }
 }

@@ -12,12 +12,12 @@ import type { CallContext } from "./call_context.ts";
 
 /**
  * The most that a namespace can hold, in the order in which an operation takes them. Keeping to that order
- * prevents deadlocks. One concurrency slot and one connection are always left for the other namespaces.
+ * prevents deadlocks. One concurrency permit and one connection are always left for the other namespaces.
  */
 const SHARES = {
-  /** Of the reconcile queue's 64 slots. Most of a reconcile needs no connection, so fewer would slow creates. */
+  /** Of the reconcile queue's 64 permits. Most of a reconcile needs no connection, so fewer would slow creates. */
   reconciles: 48,
-  /** Of the account's concurrency slots. This also bounds the namespace's calls in the rate limiter's queue. */
+  /** Of the account's concurrency permits. This also bounds the namespace's calls in the rate limiter's queue. */
   slots: 32,
   /** Of each server's pooled connections. */
   connections: Infinity,
@@ -81,7 +81,7 @@ export class NamespaceShares {
    *
    * Copies of one source each need the source's mutex for a moment. The provider refuses a step that finds the mutex
    * taken, which would cost that copy an attempt. A step that waits here has no connection yet, and its timeout has
-   * not begun. The caller must already have its concurrency slot, or it could deadlock with the steps behind it.
+   * not begun. The caller must already have its concurrency permit, or it could deadlock with the steps behind it.
    */
   withDatabase<T>(id: string, context: CallContext, work: () => Promise<T>): Promise<T> {
     return this.#inTurn(`database/${id}`, 1, context.signal, work);

@@ -81,10 +81,10 @@ export class RateLimiter {
   pauses = 0;
   /**
    * Queued calls that do not count toward the concurrency limit, usually because their operation already does
-   * (see `withSlot`). They start before all other calls.
+   * (see `withPermit`). They start before all other calls.
    */
-  readonly #slotted = new Queue();
-  #slots = 0;
+  readonly #withPermits = new Queue();
+  #permits = 0;
   running = 0;
   #tokens: number;
   #refilledAt: number;
@@ -117,7 +117,7 @@ export class RateLimiter {
   }
 
   get depth(): number {
-    return PRIORITIES.reduce((sum, each) => sum + this.#queues[each].jobs.size, this.#slotted.jobs.size);
+    return PRIORITIES.reduce((sum, each) => sum + this.#queues[each].jobs.size, this.#withPermits.jobs.size);
   }
 
   get queue(): Readonly<Record<Priority, number>> {
@@ -174,9 +174,9 @@ export class RateLimiter {
    */
   run<T>(
     priority: Priority,
-    { signal, slot }: CallContext,
+    { signal, permit }: CallContext,
     work: () => Promise<T>,
-    { needsSlot = true } = {},
+    { needsPermit = true } = {},
   ): Promise<T> {
     const call = async () => {
       this.running++;
@@ -190,29 +190,29 @@ export class RateLimiter {
         this.running--;
       }
     };
-    if (slot?.prepaid && this.#rate > 0) this.#tokens += 1;
-    if (slot) slot.prepaid = false;
-    return this.#enqueue(needsSlot && !slot ? priority : undefined, signal, call);
+    if (permit?.prepaid && this.#rate > 0) this.#tokens += 1;
+    if (permit) permit.prepaid = false;
+    return this.#enqueue(needsPermit && !permit ? priority : undefined, signal, call);
   }
 
   /**
-   * Holds one concurrency slot while `work` runs. Calls made with `context` share it, but are still rate
+   * Holds one concurrency permit while `work` runs. Calls made with `context` share it, but are still rate
    * limited.
    */
-  withSlot<T>(priority: Priority, context: CallContext, work: () => Promise<T>): Promise<T> {
+  withPermit<T>(priority: Priority, context: CallContext, work: () => Promise<T>): Promise<T> {
     return this.#enqueue(priority, context.signal, async () => {
-      context.slot = { prepaid: true };
+      context.permit = { prepaid: true };
       try {
         return await work();
       } finally {
-        context.slot = undefined;
+        context.permit = undefined;
       }
     });
   }
 
-  /** Queues `work`. Without a priority, it goes ahead of the other queues and takes no concurrency slot. */
+  /** Queues `work`. Without a priority, it goes ahead of the other queues and takes no concurrency permit. */
   #enqueue<T>(priority: Priority | undefined, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-    const queue = priority ? this.#queues[priority] : this.#slotted;
+    const queue = priority ? this.#queues[priority] : this.#withPermits;
     return new Promise<T>((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason);
       if (this.depth >= this.#limit) {
@@ -230,10 +230,10 @@ export class RateLimiter {
         signal.removeEventListener("abort", onAbort);
         if (priority) {
           this.#onStart(priority, this.#clock.monotonic() - queuedAt);
-          this.#slots++;
+          this.#permits++;
         }
         work().then(resolve, reject).finally(() => {
-          if (priority) this.#slots--;
+          if (priority) this.#permits--;
           this.#pump();
         });
       };
@@ -247,8 +247,8 @@ export class RateLimiter {
     while (this.running < Math.floor(this.#window) && this.depth > 0) {
       const wait = this.#notBefore() - this.#clock.monotonic();
       if (wait > 0) return this.#wakeIn(wait);
-      const job = this.#slotted.shift() ??
-        (this.#slots < Math.floor(this.#window) ? this.#next() : undefined);
+      const job = this.#withPermits.shift() ??
+        (this.#permits < Math.floor(this.#window) ? this.#next() : undefined);
       if (job === undefined) return;
       if (this.#rate > 0) this.#tokens -= 1;
       if (this.depth === 0) this.#clearTimer();

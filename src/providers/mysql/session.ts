@@ -110,7 +110,7 @@ export class ServerPool {
   #generation = 0;
   readonly #running = new Set<Promise<unknown>>();
   readonly #sockets = new Set<Socket>();
-  readonly #loginSlot = new Semaphore(1);
+  readonly #loginPermit = new Semaphore(1);
   #closed = false;
 
   constructor(
@@ -148,7 +148,10 @@ export class ServerPool {
       await session.query(`USE ${identifier(database)}`);
       return JSON.stringify(await session.query("SHOW CREATE USER CURRENT_USER")).includes(" REQUIRE SSL");
     };
-    return await this.#loginSlot.run(() => pool.run(call, inspect).finally(() => pool.close()), call.signal);
+    return await this.#loginPermit.run(
+      () => pool.run(call, inspect).finally(() => pool.close()),
+      call.signal,
+    );
   }
 
   /** Makes later calls use new connections, because a session keeps the global privileges that it began with. */

@@ -168,14 +168,14 @@ export class Session {
 export class ServerPool {
   /** A TLS pool, a plaintext pool or both, in the order in which `sslmode` tries them. */
   #pools: Promise<Pool[]> | undefined;
-  readonly #slots = new Semaphore(POOL_SIZE);
+  readonly #permits = new Semaphore(POOL_SIZE);
   /**
-   * Limits the second connections that `runIn` and `runAs` open. If they shared `#slots`, sessions
-   * could use up every slot and then deadlock, each waiting for its second connection.
+   * Limits the second connections that `runIn` and `runAs` open. If they shared `#permits`, sessions
+   * could use up every permit and then deadlock, each waiting for its second connection.
    */
-  readonly #tenantSlots = new Semaphore(TENANT_CONNECTIONS);
-  /** One slot for each namespace, so that a single namespace cannot occupy all of `#tenantSlots`. */
-  readonly #namespaceSlots = new LRUCache<string, Semaphore>({
+  readonly #tenantPermits = new Semaphore(TENANT_CONNECTIONS);
+  /** One permit for each namespace, so that a single namespace cannot occupy all of `#tenantPermits`. */
+  readonly #namespacePermits = new LRUCache<string, Semaphore>({
     max: 1_000,
     memoMethod: () => new Semaphore(1),
   });
@@ -229,7 +229,8 @@ export class ServerPool {
    * instead of reused.
    */
   run<T>(call: Call, work: Work<T>): Promise<T> {
-    const connect = (work: Work<T>) => this.#slots.run(() => this.#run(call, work, call.signal), call.signal);
+    const connect = (work: Work<T>) =>
+      this.#permits.run(() => this.#run(call, work, call.signal), call.signal);
     return this.#backedUp(call, work, connect);
   }
 
@@ -247,10 +248,10 @@ export class ServerPool {
   /** Runs `work` on a short-lived connection to a tenant's database, which is limited in time and bytes. */
   runAs<T>(call: Call, target: Target, namespace: string | undefined, work: Work<T>): Promise<T> {
     const action = `Working in database ${target.database}`;
-    const slot = this.#namespaceSlots.memo(namespace ?? target.database);
+    const permit = this.#namespacePermits.memo(namespace ?? target.database);
     return withDeadline(
       { clock: this.options.clock, ms: TENANT_MS, action, signal: call.signal },
-      (signal) => slot.run(() => this.#runWith(call, target, work, signal), signal),
+      (signal) => permit.run(() => this.#runWith(call, target, work, signal), signal),
     );
   }
 
@@ -263,7 +264,7 @@ export class ServerPool {
   }
 
   #runWith<T>(call: Call, target: ServerPool["target"], work: Work<T>, signal: AbortSignal): Promise<T> {
-    return this.#tenantSlots.run(async () => {
+    return this.#tenantPermits.run(async () => {
       const pool = new ServerPool(this.options, target);
       try {
         return await pool.#run(call, work, signal);

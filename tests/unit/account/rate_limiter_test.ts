@@ -170,7 +170,7 @@ Deno.test("an aborted call leaves the queue and never starts", async () => {
   assertEquals(started.map((s) => s.priority), ["poll", "poll"]);
 });
 
-Deno.test("a running call keeps its slot after its signal aborts", async () => {
+Deno.test("a running call keeps its permit after its signal aborts", async () => {
   const { clock, limiter, add } = busy(100);
   const abort = new AbortController();
   const running = add("poll", abort);
@@ -219,11 +219,11 @@ Deno.test("pausedMs counts elapsed time, and overlapping pauses only once", asyn
   assertEquals(limiter.pausedMs, 16_000);
 });
 
-Deno.test("withSlot keeps its slot across calls and releases it after a failure", async () => {
+Deno.test("withPermit keeps its permit across calls and releases it after a failure", async () => {
   const { clock, limiter, started, add } = busy(10);
   const context = { ...never };
   const failed = assertRejects(() =>
-    limiter.withSlot("create", context, async () => {
+    limiter.withPermit("create", context, async () => {
       await add("create", context);
       await add("create", context);
       throw new RangeError();
@@ -242,10 +242,10 @@ Deno.test("withSlot keeps its slot across calls and releases it after a failure"
   ]);
 });
 
-Deno.test("calls inside withSlot obey the rate limit, and the slot costs no extra token", async () => {
+Deno.test("calls inside withPermit obey the rate limit, and the permit costs no extra token", async () => {
   const { clock, limiter, started, add } = busy(0, { ratePerSecond: 1 });
   const context = { ...never };
-  limiter.withSlot("create", context, async () => {
+  limiter.withPermit("create", context, async () => {
     for (let i = 0; i < 3; i++) await add("create", context);
   });
   await clock.advance(5_000);

@@ -7,7 +7,7 @@ import { inWorld, type World } from "../../support/world.ts";
  * Limits the operator to one provider request at a time and provisions `orders`. Then starts a nine-second
  * create for another resource, so that all other requests have to wait.
  */
-async function occupySlot(world: World): Promise<void> {
+async function occupyPermit(world: World): Promise<void> {
   world.start({ concurrency: 1 });
   await provision(world);
   await world.run(MINUTE);
@@ -16,9 +16,9 @@ async function occupySlot(world: World): Promise<void> {
   await world.waitFor(() => world.cloud.pendingEffects() === 1);
 }
 
-Deno.test("a mutation reads the resource and the database only after it has a slot", () =>
+Deno.test("a mutation reads the resource and the database only after it has a permit", () =>
   inWorld({}, async (world) => {
-    await occupySlot(world);
+    await occupyPermit(world);
     const since = world.cloud.ledger.mark();
     let reads = 0;
     world.cluster.fault = ({ verb, key, phase }) => {
@@ -34,7 +34,7 @@ Deno.test("a mutation reads the resource and the database only after it has a sl
 
 Deno.test("a queued delete is not sent to a database that changed owner", () =>
   inWorld({}, async (world) => {
-    await occupySlot(world);
+    await occupyPermit(world);
     world.cluster.delete("default", "orders");
     await world.run(1_000);
     const { id, tags } = databaseOf(world, "orders");
@@ -59,7 +59,7 @@ Deno.test("mutations that make several calls do not deadlock at concurrency 1", 
     world.start({ concurrency: 1, allowAdoption: true, missingGraceMs: 0, pollIntervalMs: 10_000 });
     const { cluster, cloud } = world;
     // Force retries of a create. A retry makes extra provider calls (a search by UID tag and a read of the
-    // account's identity) while it already occupies the only concurrency slot.
+    // account's identity) while it already occupies the only concurrency permit.
     cloud.faults.add({ verbs: ["create"], times: 2, fault: { response: "lost", effect: "none" } });
     const names = await fleet(world, 3);
     const [first, second] = [cloud.insert().id, cloud.insert().id];

@@ -75,7 +75,7 @@ export function ending(run: OperationRun, client: ProviderClient = run.env.clien
 
 /**
  * Calls the source, which can belong to another class. This is never part of {@linkcode guarded}, because waiting for
- * one account while holding a slot of another could deadlock.
+ * one account while holding a permit of another could deadlock.
  */
 export function onSource<T>(
   run: OperationRun,
