@@ -21,7 +21,7 @@ import { PollTrigger } from "../polling/poll_trigger.ts";
 import { guardedBucket } from "./guarded_bucket.ts";
 import { type Lane, type ReadQueue, readQueues } from "./read_queue.ts";
 import { ResourceReader } from "./resource_reader.ts";
-import { missingClusters, type Survey, survey } from "./survey.ts";
+import { type BucketSurvey, missingClusters, survey } from "./survey.ts";
 import { sweep, type SweepOptions } from "./sweep.ts";
 
 /** The object in the cluster's folder that tests the permissions. No namespace can have its name. */
@@ -71,7 +71,7 @@ export class BucketConnection {
   expiryProblem: string | undefined;
   /** The number of objects in this cluster's folder. */
   ownObjects = 0;
-  survey: Survey | undefined;
+  survey: BucketSurvey | undefined;
   /** The entries of `previousClusters` that the last list did not find. */
   missingClusters: readonly string[] = [];
   /** The start time of the last list that was surveyed or failed, in monotonic milliseconds. */
@@ -271,7 +271,7 @@ export class BucketConnection {
   }
 
   /** Surveys the bucket. Without a catalog, returns the previous survey, marked as incomplete. */
-  #survey(catalog: Catalog | undefined, listedAt: number): Survey {
+  #survey(catalog: Catalog | undefined, listedAt: number): BucketSurvey {
     const { settings } = this.owner;
     if (catalog === undefined || settings === undefined) {
       return {

@@ -22,7 +22,7 @@ import { equal } from "../../util/equal.ts";
 import { limitProblem, limitWarning } from "./capacity.ts";
 import { BucketConnection, type ConnectionOptions } from "./connection.ts";
 import type { ResourceReader } from "./resource_reader.ts";
-import type { Survey } from "./survey.ts";
+import type { BucketSurvey } from "./survey.ts";
 
 const NOT_LISTED = "The operator has not listed the bucket yet.";
 
@@ -46,7 +46,7 @@ export interface BucketReport {
   readonly unreadable: readonly string[];
   /** The paths of the series that have a document in a newer format. */
   readonly newer: readonly string[];
-  readonly survey: Survey | undefined;
+  readonly survey: BucketSurvey | undefined;
   /** The entries of `previousClusters` that have no backups in the bucket. */
   readonly missingClusters: readonly string[];
   /** See `Catalog.folders`. */

@@ -30,7 +30,7 @@ import { type Concerns, hasLaterTimeline, isStillWriting } from "./cluster_warni
 import { liveDatabases, type SweepOptions } from "./sweep.ts";
 
 /** What the bucket has beyond the backups of existing databases. */
-export interface Survey extends Pick<ClassBackupsStatus, "complete" | "unrecovered" | "otherClusters"> {
+export interface BucketSurvey extends Pick<ClassBackupsStatus, "complete" | "unrecovered" | "otherClusters"> {
   /** The series that never expire, and that no resource is waiting for. */
   readonly unclaimed: readonly SeriesContents[];
   /** The databases, by `namespace/name`, whose newest data an unlisted cluster has. */
@@ -47,7 +47,7 @@ export function survey(
   catalog: Catalog,
   { url, intervalMs, listedAt }: BackupSettings & { readonly listedAt: number },
   require: Require,
-): Survey {
+): BucketSurvey {
   const { scope, inventory, resources, clock } = options;
   const live = liveDatabases(inventory);
   const recorded = new Set([...resources.all()].map((object) => ownKeyOf({ object })));
@@ -56,9 +56,9 @@ export function survey(
   const absent = catalog.all.filter((each) =>
     (isTrusted(each) || missed.has(each)) && !live.has(each.databaseKey) && !recorded.has(each.databaseKey)
   );
-  const unrecovered: Survey["unrecovered"] = [];
+  const unrecovered: BucketSurvey["unrecovered"] = [];
   const unclaimed: SeriesContents[] = [];
-  const takenOver: Survey["takenOver"][number][] = [];
+  const takenOver: BucketSurvey["takenOver"][number][] = [];
   let complete = true;
   for (const [databaseKey, series] of Map.groupBy(absent.sort(byPath), ({ databaseKey }) => databaseKey)) {
     const everywhere = catalog.ofDatabase(databaseKey);
@@ -171,7 +171,7 @@ function hasBackupBefore(catalog: Catalog, series: SeriesContents, { metadata }:
   });
 }
 
-function otherClusters(catalog: Catalog, require: Require): Survey["otherClusters"] {
+function otherClusters(catalog: Catalog, require: Require): BucketSurvey["otherClusters"] {
   const others = catalog.all.filter((each) =>
     !isTrusted(each) && each.lastBackupAt !== undefined && !each.isRenamed
   );

@@ -14,7 +14,7 @@ import type { Invocation } from "../invocation.ts";
 import { bucketNotes, requireKnownClusters } from "../recover/bucket.ts";
 import { printPlan } from "../recover/plan.ts";
 import { isSettled, printSummary } from "../recover/summary.ts";
-import { awaitSurvey, chosenPoint, type Survey } from "../recover/survey.ts";
+import { awaitSurvey, chosenPoint, type ClassSurvey } from "../recover/survey.ts";
 import { type Batch, runBatch } from "../transfer/batch.ts";
 import { chosenData } from "../transfer/chosen_data.ts";
 import { confirm } from "../terminal/programs.ts";
@@ -36,9 +36,9 @@ export async function recover(invocation: Invocation): Promise<number> {
   const attempted = new Set<string>();
   const failures = new Map<string, string>();
   const isNew = (resource: ExternalDatabase) => isLost(resource) && !attempted.has(nameOf(resource));
-  const startable = ({ resources }: Survey) =>
+  const startable = ({ resources }: ClassSurvey) =>
     resources.filter(isNew).filter((each) => chosenPoint(invocation, each));
-  const mayGoOn = (survey: Survey) => {
+  const mayGoOn = (survey: ClassSurvey) => {
     const { length } = startable(survey);
     // The operator needs minutes to read the backups of a large class. With --yes, start as soon as a batch
     // is ready. Otherwise, wait for all resources, so that the user confirms the complete plan.

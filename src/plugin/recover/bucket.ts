@@ -12,10 +12,10 @@ import { currentCondition, isLost, nameOf } from "../cluster/resource.ts";
 import type { Invocation } from "../invocation.ts";
 import { table } from "../status/format.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
-import type { Survey } from "./survey.ts";
+import type { ClassSurvey } from "./survey.ts";
 
 /** Returns whether the operator has compared the whole bucket with the servers, or the class has no bucket. */
-export function isBucketChecked({ spec, status }: Survey): boolean {
+export function isBucketChecked({ spec, status }: ClassSurvey): boolean {
   return spec.backups === undefined || status.backups?.complete === true;
 }
 
@@ -36,7 +36,7 @@ export function requireKnownClusters(
 }
 
 /** Returns lines about the databases whose newest data an unlisted cluster has, unless that is ignored. */
-export function takenOver({ ignoredClusters }: Invocation, { status }: Survey): string[] {
+export function takenOver({ ignoredClusters }: Invocation, { status }: ClassSurvey): string[] {
   const clusters = status.backups?.takenOver?.filter(({ cluster }) => !ignoredClusters.includes(cluster)) ??
     [];
   return clusters.flatMap(({ cluster, count, names }) => {
@@ -52,7 +52,7 @@ export function takenOver({ ignoredClusters }: Invocation, { status }: Survey): 
 /** Returns lines about the clusters in `previousClusters` whose backups cannot be found, unless they are ignored. */
 export function missingClusters(
   { ignoredClusters }: Invocation,
-  { spec, status, resources }: Survey,
+  { spec, status, resources }: ClassSurvey,
 ): string[] {
   const listed = spec.recovery?.previousClusters ?? [];
   const missing = spec.backups === undefined ? listed : status.backups?.missingClusters ?? [];
@@ -77,7 +77,7 @@ export function missingClusters(
  * Returns lines about the databases that exist only in the bucket, and a line if the operator has not
  * finished looking for them. Any line means that the recovery is incomplete.
  */
-export function bucketProblems(invocation: Invocation, survey: Survey): string[] {
+export function bucketProblems(invocation: Invocation, survey: ClassSurvey): string[] {
   const { backups, conditions } = survey.status;
   const { unrecovered = [], unrecoveredCount = 0 } = backups ?? {};
   const lines = unrecovered.flatMap((each) => unrecoveredLines(invocation, survey, each));
@@ -94,7 +94,7 @@ export function bucketProblems(invocation: Invocation, survey: Survey): string[]
 
 function unrecoveredLines(
   { kubectlFlags }: Invocation,
-  { resources, all }: Survey,
+  { resources, all }: ClassSurvey,
   database: ClassBackupsStatus["unrecovered"][number],
 ): string[] {
   const { namespace, name, id, lastBackupAt, paths, problem } = database;
@@ -124,7 +124,7 @@ function unrecoveredLines(
 }
 
 /** Returns lines about the backups that the command does not consider. */
-export function bucketNotes({ spec, status }: Survey): string[] {
+export function bucketNotes({ spec, status }: ClassSurvey): string[] {
   if (spec.backups === undefined) {
     return ["Note: The class has no spec.backups, so no bucket is checked for lost databases."];
   }

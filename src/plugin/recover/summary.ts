@@ -14,7 +14,7 @@ import { outageOf } from "../cluster/transfer_status.ts";
 import type { Invocation } from "../invocation.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
 import { bucketProblems, isBucketChecked, missingClusters, takenOver } from "./bucket.ts";
-import type { Survey } from "./survey.ts";
+import type { ClassSurvey } from "./survey.ts";
 
 const UNDECIDED = "The operator has not checked it yet. Repeat the command.";
 
@@ -28,7 +28,7 @@ type Failures = ReadonlyMap<string, string>;
  * Returns whether the summary can be printed: the bucket has been checked and no resource is still starting,
  * or an outage makes it pointless to wait for that.
  */
-export function isSettled(survey: Survey): boolean {
+export function isSettled(survey: ClassSurvey): boolean {
   const { resources, status } = survey;
   const isStarting = (resource: ExternalDatabase) =>
     ["Creating", "SecretPending"].includes(currentCondition(resource, "Ready")?.reason ?? "");
@@ -38,7 +38,7 @@ export function isSettled(survey: Survey): boolean {
 }
 
 /** Prints the summary, and returns whether everything is back. */
-export function printSummary(invocation: Invocation, survey: Survey, failures: Failures): boolean {
+export function printSummary(invocation: Invocation, survey: ClassSurvey, failures: Failures): boolean {
   const { name: className, print } = invocation;
   for (const resource of survey.resources.filter((each) => skipEntries(each).length > 0)) {
     print(`Note: ${nameOf(resource)} does not get the data in its annotation ${ANNOTATION.skipDatabase}.`);
@@ -62,7 +62,7 @@ function unreachableServers({ servers = [] }: ClassStatus): ClassServer[] {
   return servers.filter(({ address, reachable }) => !reachable && !isStandby(address, servers));
 }
 
-function remainingResources({ resources, undecided }: Survey, failures: Failures): string[] {
+function remainingResources({ resources, undecided }: ClassSurvey, failures: Failures): string[] {
   const lines = resources.flatMap((each) => {
     const failure = failures.get(nameOf(each));
     if (failure === undefined && isBack(each) && !undecided.includes(each)) return [];
@@ -83,7 +83,7 @@ function isBack(resource: ExternalDatabase): boolean {
 
 function otherWays(
   resource: ExternalDatabase,
-  all: Survey["resources"],
+  all: ClassSurvey["resources"],
   failure: string | undefined,
 ): string[] {
   const { transfer, recoveryProblem, recoveryBlock } = resource.status ?? {};

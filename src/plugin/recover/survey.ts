@@ -17,7 +17,7 @@ import { poll, watchedClass } from "../waiting/poll.ts";
 const DECISION_TIMEOUT_MS = 60_000;
 
 /** A class and its resources. */
-export interface Survey {
+export interface ClassSurvey {
   readonly spec: ExternalDatabaseClass["spec"];
   readonly status: ClassStatus;
   readonly resources: readonly ExternalDatabase[];
@@ -33,8 +33,8 @@ export interface Survey {
  */
 export async function awaitSurvey(
   invocation: Invocation,
-  isDone: (survey: Survey) => boolean,
-): Promise<Survey> {
+  isDone: (survey: ClassSurvey) => boolean,
+): Promise<ClassSurvey> {
   const { kubectl, databases, name } = invocation;
   const list = async () => ({
     databaseClass: await kubectl.databaseClass(name),
@@ -68,7 +68,7 @@ export function chosenPoint(invocation: Invocation, resource: ExternalDatabase):
 function surveyOf(
   { metadata: { name }, spec, status = {} }: ExternalDatabaseClass,
   all: readonly ExternalDatabase[],
-): Survey {
+): ClassSurvey {
   const resources = all.filter((each) => {
     const className = each.status?.className ?? each.spec.className;
     return className === undefined ? isPending(each) : className === name;

@@ -8,7 +8,7 @@ import { IS_CREATED, IS_TENANT } from "../../usernames.ts";
 import { HAS_OTHER_DATABASE, WITH_CATALOGS } from "./catalogs.ts";
 import { named, type Remedy } from "./remedy.ts";
 import { databaseUsedBy, type GuestFacts } from "./roles.ts";
-import type { Survey } from "./survey.ts";
+import type { ImportSurvey } from "./survey.ts";
 
 /** A login that can connect only through `PUBLIC`. */
 interface Guest extends GuestFacts {
@@ -63,7 +63,7 @@ ORDER BY name`;
 /** Returns how to close the session's database, if every role can connect to it. */
 export async function closing(
   inner: Session,
-  { database, operator, isOpen, holders }: Survey,
+  { database, operator, isOpen, holders }: ImportSurvey,
 ): Promise<Remedy[]> {
   if (!isOpen) return [];
   const application = holders.filter(({ isApplication }) => isApplication).map(({ name }) => name);

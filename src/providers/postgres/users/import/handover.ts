@@ -11,7 +11,7 @@ import { OBJECTS } from "./catalogs.ts";
 import { needsHandover, objectsIn } from "./objects.ts";
 import { heldByObstacles } from "./obstacles.ts";
 import { named, type Remedy } from "./remedy.ts";
-import type { Holder, Survey } from "./survey.ts";
+import type { Holder, ImportSurvey } from "./survey.ts";
 
 /** SQL that is true if `grantee` is the role of a resource's `ReadWrite` or `ReadOnly` users. */
 const IS_USERS_GROUP = "pg_get_userbyid(grantee) ~ '^db_r[ow]_.*_[a-z2-7]{20}$'";
@@ -20,7 +20,7 @@ const among = (roles: readonly Holder[]) =>
   `(${roles.map(({ name }) => `${literal(name)}::regrole`).join(", ")})`;
 
 /** Returns the remedies for the role `owner`, which is quoted for SQL. It owns the database, or is about to. */
-export function handover(survey: Survey, owner: string): Remedy[] {
+export function handover(survey: ImportSurvey, owner: string): Remedy[] {
   const isNew = owner !== survey.owner;
   const others = survey.holders.filter(({ name }) => name !== owner);
   const givers = others.filter((role) =>
@@ -103,7 +103,7 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
   };
 }
 
-function shareLaterObjects(survey: Survey, members: readonly Holder[], owner: string): Remedy {
+function shareLaterObjects(survey: ImportSurvey, members: readonly Holder[], owner: string): Remedy {
   const acting = members.filter(({ canActAsOwner }) => canActAsOwner);
   return {
     sentences: [
@@ -121,7 +121,7 @@ function shareLaterObjects(survey: Survey, members: readonly Holder[], owner: st
 export function membership(
   roles: readonly Pick<Holder, "name" | "inherits">[],
   owner: string,
-  { major, operator }: Pick<Survey, "major" | "operator">,
+  { major, operator }: Pick<ImportSurvey, "major" | "operator">,
 ): Remedy {
   // The operator is a member already, and must not inherit.
   const members = roles.filter(({ name }) => name !== operator);
@@ -177,7 +177,7 @@ function grantLater(
 }
 
 /** Names the objects that do not go to `owner`. */
-export function keptObjects({ holders, obstacles, strangers }: Survey, owner: string): Remedy {
+export function keptObjects({ holders, obstacles, strangers }: ImportSurvey, owner: string): Remedy {
   const kept = holders.filter(({ name }) => name !== owner).flatMap((role) =>
     role.isApplication ? role.kept : [...role.movable.filter(({ isDefiner }) => isDefiner), ...role.kept]
   ).filter((group) => !obstacles.includes(group));

@@ -14,7 +14,7 @@ import { closing } from "./guests.ts";
 import { handover, keptObjects } from "./handover.ts";
 import { obstacleWarning } from "./obstacles.ts";
 import { describeRemedies } from "./remedy.ts";
-import { surveyOf } from "./survey.ts";
+import { surveyImport } from "./survey.ts";
 
 /** Connects as the database's main user, because the operator's own role must not run a tenant's code. */
 export function inspectImport(
@@ -24,7 +24,7 @@ export function inspectImport(
   credentials: LoginCredentials,
 ): Promise<ImportFindings> {
   const inspect = async (inner: Session) => {
-    const survey = await surveyOf(inner, address.user);
+    const survey = await surveyImport(inner, address.user);
     const remedies = [...await closing(inner, survey), ...handover(survey, survey.owner)];
     if (remedies.length === 0) return { warning: obstacleWarning(survey) };
     return { problem: describeRemedies([...remedies, keptObjects(survey, survey.owner)], survey.database) };

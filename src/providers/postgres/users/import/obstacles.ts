@@ -5,13 +5,13 @@
  */
 import { objectsIn } from "./objects.ts";
 import { named, type Remedy } from "./remedy.ts";
-import type { Survey } from "./survey.ts";
+import type { ImportSurvey } from "./survey.ts";
 
 /** Where the cures are. */
 export const OBSTACLES_GUIDE = "docs/tasks/administrator/import.md#remove-the-obstacles";
 
 /** Returns the advice that takes the place of all changes of an owner. */
-export function heldByObstacles({ obstacles, isReadable }: Survey, secret: "waits" | "works"): Remedy {
+export function heldByObstacles({ obstacles, isReadable }: ImportSurvey, secret: "waits" | "works"): Remedy {
   const backups = isReadable
     ? "The Secret and the backups do not wait for that."
     : "The Secret does not wait for that. The backups wait, because the owner cannot read every row.";
@@ -25,13 +25,13 @@ export function heldByObstacles({ obstacles, isReadable }: Survey, secret: "wait
 }
 
 /** Returns the warning for a complete import, if it has obstacles. The names come last, because an Event can be cut. */
-export function obstacleWarning({ obstacles, isReadable }: Survey): string | undefined {
+export function obstacleWarning({ obstacles, isReadable }: ImportSurvey): string | undefined {
   if (obstacles.length === 0) return undefined;
   const backups = isReadable ? "" : "The backups wait, because the owner cannot read every row. ";
   return `Ask an administrator to follow ${OBSTACLES_GUIDE}. ${backups}${causesOf(obstacles).join(" ")}`;
 }
 
-function causesOf(obstacles: Survey["obstacles"]): string[] {
+function causesOf(obstacles: ImportSurvey["obstacles"]): string[] {
   const byCause = Map.groupBy(
     obstacles,
     ({ belongsToAdministrator }) =>

@@ -13,7 +13,7 @@ import { closing } from "./guests.ts";
 import { handover, keptObjects, membership } from "./handover.ts";
 import { heldByObstacles, UNSURVEYED } from "./obstacles.ts";
 import { describeRemedies, named, type Remedy } from "./remedy.ts";
-import { type Survey, surveyOf } from "./survey.ts";
+import { type ImportSurvey, surveyImport } from "./survey.ts";
 
 /** A role as the owner of a database. `dedicated` is a free name for a new one. The names are quoted for SQL. */
 export interface Owner extends Readonly<Record<"name" | "database" | "operator" | "dedicated", string>> {
@@ -65,7 +65,7 @@ export async function ownerAdvice(session: Session, found: CatalogEntry, owner: 
   // The operator connects as itself, so it stays out if a tenant has had the database, or if a login runs code.
   if (found.record !== undefined || owner.hasLoginTrigger) return adviceFromOutside(found, owner);
   const inside = await session.alongside(async (inner) => {
-    const survey = await surveyOf(inner, found.row.operator);
+    const survey = await surveyImport(inner, found.row.operator);
     return { survey, closed: await closing(inner, survey) };
   }, found.name).catch((error: unknown) => {
     if (!KEPT_OUT.includes(sqlState(error) ?? "")) throw error;
@@ -88,7 +88,12 @@ function isConfined({ shared, createdb }: Owner): boolean {
 }
 
 /** Returns the application's only role, if it can own a superuser's database. Its sessions then stay as they are. */
-async function applicationsRole(session: Session, found: CatalogEntry, owner: Owner, { holders }: Survey) {
+async function applicationsRole(
+  session: Session,
+  found: CatalogEntry,
+  owner: Owner,
+  { holders }: ImportSurvey,
+) {
   const [only, ...others] = holders.filter((role) => role.isApplication && !role.isSuperuser);
   if (!owner.isSuperuser || only === undefined || others.length > 0) return undefined;
   const role = await readOwner(session, found, only.name);

@@ -99,7 +99,7 @@ export interface Holder extends RoleRow, Holdings {
 }
 
 /** Who owns an imported database and its objects. */
-export interface Survey extends DatabaseRow {
+export interface ImportSurvey extends DatabaseRow {
   readonly holders: readonly Holder[];
   /**
    * The objects that would still run code as an administrator after the handover, and the tables whose policies a
@@ -111,7 +111,7 @@ export interface Survey extends DatabaseRow {
 }
 
 /** Reads the session's database. `operator` is the name of the operator's role. */
-export async function surveyOf(inner: Session, operator: string): Promise<Survey> {
+export async function surveyImport(inner: Session, operator: string): Promise<ImportSurvey> {
   const database = (await inner.query<DatabaseRow>(DATABASE, [operator]))[0]!;
   const roles = await inner.query<RoleRow>(ROLES);
   const application = roles.filter((role) => isApplicationRole(role, database)).map(({ name }) => name);
