@@ -24,8 +24,8 @@ export type Phase = "standby" | "working" | "stopping";
 
 /** The part of the operator that {@linkcode LeaderRunner} uses. */
 export interface Runnable {
-  /** `cleanHandover` means that no request of an earlier leader can still take effect. */
-  run(signal: AbortSignal, cleanHandover?: boolean): Promise<void>;
+  /** `cleanLeaderChange` means that no request of an earlier leader can still take effect. */
+  run(signal: AbortSignal, cleanLeaderChange?: boolean): Promise<void>;
   drain(graceMs: number): Promise<void>;
   readonly mutationsInFlight: number;
   /** Whether the operator has drained, and no request that it sent or inherited can still take effect. */
@@ -95,7 +95,7 @@ export class LeaderRunner<O extends Runnable> {
     await Promise.race([leading.promise, lost.promise, aborted(signal)]);
     if (signal.aborted) return;
     this.phase = "working";
-    const work = this.operator.run(signal, elector.cleanHandover);
+    const work = this.operator.run(signal, elector.cleanLeaderChange);
     work.catch((error: unknown) => {
       if (error instanceof ClusterRewoundError) return; // already logged
       log.log("error", "The operator failed", { code: "OperatorFailed", error: messageOf(error) });

@@ -117,8 +117,8 @@ export class Operator implements OperatorParts {
    * leader election, call this only after acquiring the lease.
    * @throws {ClusterRewoundError} If etcd was restored from a backup. The process must then exit.
    */
-  async run(signal: AbortSignal, cleanHandover = false): Promise<void> {
-    this.term.begin(cleanHandover);
+  async run(signal: AbortSignal, cleanLeaderChange = false): Promise<void> {
+    this.term.begin(cleanLeaderChange);
     const running = AbortSignal.any([signal, this.#stop.signal]);
     if (!(await this.#readClusterId(running))) return;
     const parts = [

@@ -59,7 +59,7 @@ const MIN_REMAINING_MS = 1;
 /** Maximum of `spec.leaseTransitions`, which is an int32. */
 const MAX_TRANSITIONS = 2 ** 31 - 1;
 /** An older clean release is ignored, because a restore of etcd could have brought it back after it was used. */
-const MAX_HANDOVER_AGE_MS = 60_000;
+const MAX_RELEASE_AGE_MS = 60_000;
 
 /** Acquires and renews a Lease. */
 export class LeaderElector {
@@ -80,7 +80,7 @@ export class LeaderElector {
   /** The error message, if the last attempt to acquire or renew failed. */
   problem: string | undefined;
   /** Whether this process took the Lease directly from a holder that released it cleanly. */
-  cleanHandover = false;
+  cleanLeaderChange = false;
   /** The highest `leaseTransitions` that this process has seen. */
   #latestTerm = 0;
 
@@ -286,7 +286,7 @@ export class LeaderElector {
     await this.#store((write) => lease.update(record.resourceVersion, write, signal), signal);
     // Only the process whose write replaced the release gets here, and only if it received the response.
     const releasedMsAgo = Math.abs(this.#o.clock.now() - (record.cleanReleaseAt ?? LONG_AGO));
-    this.cleanHandover = free && releasedMsAgo <= MAX_HANDOVER_AGE_MS &&
+    this.cleanLeaderChange = free && releasedMsAgo <= MAX_RELEASE_AGE_MS &&
       record.leaseTransitions >= latestTerm;
     return true;
   }

@@ -141,7 +141,7 @@ export interface View {
   /** When this process started or became leader, whichever is later. */
   readonly leaderSince: number;
   /** Whether the previous leader stated that no earlier request could take effect after `leaderSince`. */
-  readonly cleanHandover?: boolean;
+  readonly cleanLeaderChange?: boolean;
   readonly clusterId: string;
   /** The account's poll interval, or the duration of a poll if that is longer. */
   readonly pollMs: number;
@@ -239,7 +239,7 @@ export function supportsUndelete({ provider }: View): boolean {
 
 /** Returns the time after which no request of an earlier leader can take effect. */
 export function inheritedEffectsEndAt(view: View): number {
-  return view.leaderSince + (view.cleanHandover ? 0 : view.provider?.effectBoundMs ?? 0);
+  return view.leaderSince + (view.cleanLeaderChange ? 0 : view.provider?.effectBoundMs ?? 0);
 }
 
 /**

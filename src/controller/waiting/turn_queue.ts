@@ -44,7 +44,7 @@ export class TurnQueue {
       this.#waiting.delete(runner);
     }
     if (held !== undefined || runner.operation !== undefined) this.#reserved.delete(runner);
-    if (before !== undefined && !equal(before, this.#turnOf(runner))) this.#handOver();
+    if (before !== undefined && !equal(before, this.#turnOf(runner))) this.#assignTurns();
   }
 
   /** Records the turns that an idle actor waits for, if any. An actor that was already waiting keeps its place. */
@@ -52,19 +52,19 @@ export class TurnQueue {
     if (turns.length === 0) this.#waiting.delete(runner);
     else this.#waiting.set(runner, turns);
     this.update(runner);
-    if (this.#reserved.delete(runner)) this.#handOver();
+    if (this.#reserved.delete(runner)) this.#assignTurns();
   }
 
   /** Forgets a runner whose resource is gone. */
   remove(runner: ActorRunner): void {
     this.#waiting.delete(runner);
-    if (this.#held.delete(runner) || this.#reserved.delete(runner)) this.#handOver();
+    if (this.#held.delete(runner) || this.#reserved.delete(runner)) this.#assignTurns();
   }
 
   /** Hands over the turns that only the passing of time has freed, such as that of a stuck transfer. */
   expire(): void {
     for (const runner of this.#held.keys()) this.update(runner);
-    this.#handOver();
+    this.#assignTurns();
   }
 
   /** Cancels pending wake-ups. Call this after all actors have stopped. */
@@ -77,7 +77,7 @@ export class TurnQueue {
     return this.#held.get(runner) ?? this.#reserved.get(runner);
   }
 
-  #handOver(): void {
+  #assignTurns(): void {
     while (this.#waiting.size > 0) {
       const [first, ...later] = this.#candidates();
       if (first === undefined) return;

@@ -17,7 +17,7 @@ export class Term {
    */
   since: number;
   /** Whether the previous leader stated that none of its requests can take effect any more. */
-  cleanHandover = false;
+  cleanLeaderChange = false;
   /** The end of the latest consistency window that started with an unknown outcome. Outlives a deleted class. */
   #unknownUntil = LONG_AGO;
   #draining = false;
@@ -26,9 +26,9 @@ export class Term {
     this.since = deps.clock.monotonic();
   }
 
-  begin(cleanHandover: boolean): void {
+  begin(cleanLeaderChange: boolean): void {
     this.since = this.deps.clock.monotonic();
-    this.cleanHandover = cleanHandover;
+    this.cleanLeaderChange = cleanLeaderChange;
   }
 
   /** Refuses new provider calls. Writes to Kubernetes go on, so that the results of calls in flight are recorded. */
@@ -59,7 +59,7 @@ export class Term {
 
   /** Returns whether a request of the previous leader can still take effect in this account. */
   inheritsDoubt(account: ProviderAccount): boolean {
-    return !this.cleanHandover && this.deps.clock.monotonic() - this.since < windowMsOf(account);
+    return !this.cleanLeaderChange && this.deps.clock.monotonic() - this.since < windowMsOf(account);
   }
 }
 

@@ -41,7 +41,7 @@ export class Views {
       now: clock.monotonic(),
       wallNow: clock.now(),
       leaderSince: term.since,
-      cleanHandover: term.cleanHandover,
+      cleanLeaderChange: term.cleanLeaderChange,
       clusterId,
       cacheTtlMs,
       missingGraceMs,

@@ -109,7 +109,7 @@ function absenceConsistentAt(ctx: Context): number {
   const id = object.status?.providerId;
   const deletedAt = log.sent("delete")?.at ?? LONG_AGO;
   if (!isDeleteRequested(ctx) || log.mutatedAt > deletedAt) {
-    // The previous leader may just have changed a recorded database, even if the handover was clean.
+    // The previous leader may just have changed a recorded database, even if the leader change was clean.
     const inheritedAt = id === undefined || ctx.resource.seenSinceNew ? LONG_AGO : view.leaderSince;
     return Math.max(consistentAt(ctx), Math.max(log.mutatedAt, deletedAt, inheritedAt) + windowMs);
   }

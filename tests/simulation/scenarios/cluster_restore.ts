@@ -340,7 +340,7 @@ Deno.test("After a restore, the leader exits without a clean handover and the st
     await sim.until("the exit", () => !leader.alive, MINUTE, 1);
     assertEquals([sim.world.logged("ClusterRestored").length, leader.leaseIsClean], [1, false]);
     await sim.until("a new leader", () => sim.world.working !== undefined);
-    assertEquals([standby?.alive, operatorOf(sim).view(sim.get("a")).cleanHandover], [true, false]);
+    assertEquals([standby?.alive, operatorOf(sim).view(sim.get("a")).cleanLeaderChange], [true, false]);
     await sim.available("a");
   }));
 

@@ -339,12 +339,12 @@ async function released(clean = true) {
 }
 
 for (const [clean, ageMs, expected] of [[true, 0, true], [false, 0, false], [true, 61_000, false]] as const) {
-  Deno.test(`a release with clean=${clean} that is ${ageMs} ms old gives cleanHandover=${expected}`, async () => {
+  Deno.test(`a release with clean=${clean} that is ${ageMs} ms old gives cleanLeaderChange=${expected}`, async () => {
     const { store, clock } = await released(clean);
     await clock.advance(ageMs);
     const next = start("next", store.port(), clock);
     await settle();
-    assertEquals([next.elector.leading, next.elector.cleanHandover], [true, expected]);
+    assertEquals([next.elector.leading, next.elector.cleanLeaderChange], [true, expected]);
     await next.stop();
   });
 }
@@ -353,10 +353,10 @@ Deno.test("a second reader of a clean release cannot use it when it takes over l
   const { store, clock } = await released();
   const first = start("first", store.port(), clock), second = start("second", store.port(), clock);
   await settle();
-  assertEquals([first.elector.cleanHandover, second.elector.leading], [true, false]);
+  assertEquals([first.elector.cleanLeaderChange, second.elector.leading], [true, false]);
   await first.stop();
   await clock.advance(25_000);
-  assertEquals([second.elector.leading, second.elector.cleanHandover], [true, false]);
+  assertEquals([second.elector.leading, second.elector.cleanLeaderChange], [true, false]);
   await second.stop();
 });
 
@@ -368,7 +368,7 @@ Deno.test("a clean release does not count if the response to the takeover is los
   };
   const next = start("next", store.port({ after }), clock);
   await clock.advance(5_000);
-  assertEquals([next.elector.leading, next.elector.cleanHandover], [true, false]);
+  assertEquals([next.elector.leading, next.elector.cleanLeaderChange], [true, false]);
   await next.stop();
 });
 
@@ -380,7 +380,7 @@ Deno.test("a standby that saw a later leader ignores a clean release that a rest
   await first.stop();
   store.record = backup;
   await clock.advance(5_000);
-  assertEquals([second.elector.leading, second.elector.cleanHandover], [true, false]);
+  assertEquals([second.elector.leading, second.elector.cleanLeaderChange], [true, false]);
   await second.stop();
 });
 
@@ -393,6 +393,6 @@ Deno.test("a leader that exits replaces a clean release that a restore brought b
   await leader.elector.release(new AbortController().signal);
   const next = start("next", store.port(), clock);
   await settle();
-  assertEquals([next.elector.leading, next.elector.cleanHandover], [true, false]);
+  assertEquals([next.elector.leading, next.elector.cleanLeaderChange], [true, false]);
   await next.stop();
 });

@@ -11,7 +11,7 @@ import { asTenantError } from "../../errors.ts";
 import type { Server } from "../../server/server.ts";
 import type { Session } from "../../session.ts";
 import { closing } from "./guests.ts";
-import { handover, keptObjects } from "./handover.ts";
+import { keptObjects, reassignmentAdvice } from "./reassignment.ts";
 import { obstacleWarning } from "./obstacles.ts";
 import { describeRemedies } from "./remedy.ts";
 import { surveyImport } from "./survey.ts";
@@ -25,7 +25,7 @@ export function inspectImport(
 ): Promise<ImportFindings> {
   const inspect = async (inner: Session) => {
     const survey = await surveyImport(inner, address.user);
-    const remedies = [...await closing(inner, survey), ...handover(survey, survey.owner)];
+    const remedies = [...await closing(inner, survey), ...reassignmentAdvice(survey, survey.owner)];
     if (remedies.length === 0) return { warning: obstacleWarning(survey) };
     return { problem: describeRemedies([...remedies, keptObjects(survey, survey.owner)], survey.database) };
   };

@@ -79,7 +79,7 @@ const NAMES_OTHER_SCHEMA = `EXISTS (SELECT FROM pg_namespace WHERE nspname !~ '^
 /**
  * Selects the routines with which a pooler looks up a user's password. Unless `pg_temp` comes last in a `search_path`,
  * a temporary view can take the place of a system catalog.
- * If the lookup's schema has tables, the handover would give that schema to the tenant, who could then call the lookup.
+ * If the lookup's schema has tables, the reassignment would give that schema to the tenant, who could then call the lookup.
  */
 const LOOKUPS = `SELECT oid, proconfig @> '{"search_path=pg_catalog, pg_temp"}' AND NOT ${NAMES_OTHER_SCHEMA}
     AND (pronamespace::regnamespace::text = 'public' OR pronamespace IN (TABLE tools)) AS is_safe
@@ -159,7 +159,7 @@ export function runsAsAdministrator(group: ObjectGroup): boolean {
 }
 
 /** Returns whether a role has objects that the owner role should have. */
-export function needsHandover({ movable }: Holdings): boolean {
+export function needsReassignment({ movable }: Holdings): boolean {
   // An administrator's routines and schemas are no sign that it ran the migrations.
   return movable.some(({ kind, belongsToAdministrator }) =>
     !belongsToAdministrator || kind === "TABLE" || kind === "TYPE"

@@ -10,7 +10,7 @@ import { sqlState } from "../../errors.ts";
 import type { Session } from "../../session.ts";
 import { identifier, literal, RECORDS, SIBLINGS } from "../../statements.ts";
 import { closing } from "./guests.ts";
-import { handover, keptObjects, membership } from "./handover.ts";
+import { keptObjects, membership, reassignmentAdvice } from "./reassignment.ts";
 import { heldByObstacles, UNSURVEYED } from "./obstacles.ts";
 import { describeRemedies, named, type Remedy } from "./remedy.ts";
 import { type ImportSurvey, surveyImport } from "./survey.ts";
@@ -79,7 +79,7 @@ export async function ownerAdvice(session: Session, found: CatalogEntry, owner: 
   const next = isConfined(owner) ? owner : await applicationsRole(session, found, owner, survey);
   const name = next?.name ?? owner.dedicated;
   const [before, after] = changeOwner(owner, next);
-  const remedies = [before, ...handover(survey, name), after, ...closed, keptObjects(survey, name)];
+  const remedies = [before, ...reassignmentAdvice(survey, name), after, ...closed, keptObjects(survey, name)];
   return describeRemedies(remedies, owner.database);
 }
 

@@ -90,7 +90,7 @@ export interface SessionFacts {
   readonly usesOtherObjects: boolean;
 }
 
-/** Returns whether a login loses nothing in the database if it acts as the owner role after the handover. */
+/** Returns whether a login loses nothing in the database if it acts as the owner role after the reassignment. */
 export function canActAsOwner(
   role: SessionFacts,
   database: { readonly forcesRowSecurity: boolean },

@@ -102,8 +102,8 @@ export interface Holder extends RoleRow, Holdings {
 export interface ImportSurvey extends DatabaseRow {
   readonly holders: readonly Holder[];
   /**
-   * The objects that would still run code as an administrator after the handover, and the tables whose policies a
-   * handover would switch off. While there are any, no owner may change.
+   * The objects that would still run code as an administrator after the reassignment, and the tables whose policies a
+   * reassignment would switch off. While there are any, no owner may change.
    */
   readonly obstacles: readonly ObjectGroup[];
   /** The roles, including other tenants', that have routines or views here, and are not the application's. */

@@ -8,7 +8,7 @@
 import { literal } from "../../statements.ts";
 import { DEFAULT_PRIVILEGE_KINDS, RIGHTS } from "../privileges.ts";
 import { OBJECTS } from "./catalogs.ts";
-import { needsHandover, objectsIn } from "./objects.ts";
+import { needsReassignment, objectsIn } from "./objects.ts";
 import { heldByObstacles } from "./obstacles.ts";
 import { named, type Remedy } from "./remedy.ts";
 import type { Holder, ImportSurvey } from "./survey.ts";
@@ -20,11 +20,11 @@ const among = (roles: readonly Holder[]) =>
   `(${roles.map(({ name }) => `${literal(name)}::regrole`).join(", ")})`;
 
 /** Returns the remedies for the role `owner`, which is quoted for SQL. It owns the database, or is about to. */
-export function handover(survey: ImportSurvey, owner: string): Remedy[] {
+export function reassignmentAdvice(survey: ImportSurvey, owner: string): Remedy[] {
   const isNew = owner !== survey.owner;
   const others = survey.holders.filter(({ name }) => name !== owner);
   const givers = others.filter((role) =>
-    role.isApplication && (needsHandover(role) || (isNew && !role.isSuperuser))
+    role.isApplication && (needsReassignment(role) || (isNew && !role.isSuperuser))
   );
   const members = givers.filter(({ isSuperuser }) => !isSuperuser);
   const guests = others.filter((role) =>
