@@ -35,7 +35,7 @@ interface Access {
 }
 
 /** How to keep the other writers out of a database. */
-export interface Lockout {
+export interface LockoutAdvice {
   readonly message: string;
   /** Unset if no SQL spares their other databases. */
   readonly fix?: Omit<SqlFix, "server">;
@@ -88,13 +88,13 @@ const DEFINERS = `SELECT DISTINCT owner FROM (
   WHERE NOT rolsuper AND namespace::regnamespace::text !~ '^pg_temp'`;
 
 /** Returns the advice for these `logins`, which could write. `own` lists the database's roles, and `inner` visits it. */
-export async function lockoutOf(
+export async function lockoutAdvice(
   session: Session,
   inner: Session,
   found: CatalogEntry,
   logins: readonly string[],
   own: readonly string[],
-): Promise<Lockout> {
+): Promise<LockoutAdvice> {
   const { key, name, owner, row } = found;
   const isImport = !isCreated(key);
   const definers = await inner.query<{ owner: number }>(DEFINERS);
@@ -138,7 +138,7 @@ export async function lockoutOf(
   }
 }
 
-function advice(found: CatalogEntry, all: readonly Access[]): Required<Lockout> {
+function advice(found: CatalogEntry, all: readonly Access[]): Required<LockoutAdvice> {
   const disabled = all.filter(({ isRevocable }) => !isRevocable).map(({ login }) => login);
   const { revokes } = changesOf(found, all.filter(({ isRevocable }) => isRevocable));
   // A membership that stays for views or routines does not move, so the new server needs it too.

@@ -44,7 +44,7 @@ import { copyLoginName, ownRoles } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
 import { cannotMove } from "./errors.ts";
 import { type Globals, loginNames, readGlobals } from "./globals.ts";
-import type { Lockout } from "./lockout.ts";
+import type { LockoutAdvice } from "./lockout.ts";
 import { closeOld, prepareRename } from "./old_database.ts";
 import { inspectWriters, openWrite } from "./writers.ts";
 
@@ -62,7 +62,7 @@ export interface Blueprint extends Description {
   /** The first logins with access that the operator did not create. */
   readonly otherLogins: readonly string[];
   /** Set if an import still has other writers, on the `server` with this address. */
-  readonly lockout?: Lockout & { readonly server: string };
+  readonly lockout?: LockoutAdvice & { readonly server: string };
 }
 
 /** A database whose temporary login waits until the SQL expression `mayStart` is true. */

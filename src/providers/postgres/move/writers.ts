@@ -15,7 +15,7 @@ import { IS_OPERATOR } from "../usernames.ts";
 import { visit, visitorName } from "../users/visit.ts";
 import { MEMBERS } from "../users/writers.ts";
 import { cannotMove } from "./errors.ts";
-import { type Lockout, lockoutOf } from "./lockout.ts";
+import { type LockoutAdvice, lockoutAdvice } from "./lockout.ts";
 
 /** Selects the logins other than $2 that can connect to database $1, and whether they are there with a server-wide privilege. */
 const GUESTS = `SELECT rolname::text AS name, pg_has_role(r.oid, 'pg_write_all_data', 'MEMBER')
@@ -62,7 +62,7 @@ export async function inspectWriters(
   session: Session,
   found: CatalogEntry,
   own: readonly string[],
-): Promise<{ lockout: Lockout; writes?: never } | { lockout?: never; writes: string }> {
+): Promise<{ lockout: LockoutAdvice; writes?: never } | { lockout?: never; writes: string }> {
   const { key, name, owner, row } = found;
   const spared = [...own, visitorName(key)];
   const members = await session.query<Writer>(MEMBERS, [[owner, groupOf(found, "ReadWrite")], own]);
@@ -78,7 +78,7 @@ export async function inspectWriters(
       ...guests.filter(({ writesAll }) => writesAll).map((guest) => guest.name),
     ]);
     if (writers.size > 0) {
-      return { lockout: await lockoutOf(session, inner, found, [...writers].sort(), spared) };
+      return { lockout: await lockoutAdvice(session, inner, found, [...writers].sort(), spared) };
     }
     if ((await inner.query("SELECT WHERE current_setting('track_counts')::boolean")).length === 0) {
       throw cannotMove(
