@@ -30,10 +30,10 @@ interface FolderList {
 }
 
 /**
- * The objects of one bucket. A parameter `since` is a result of {@linkcode Catalog.tick}: a folder whose last list began
+ * The objects of one bucket. A parameter `since` is a result of {@linkcode BackupCatalog.tick}: a folder whose last list began
  * after that is not listed again. Requests reject with a {@linkcode BucketError}, and keep what they have learned.
  */
-export class Catalog {
+export class BackupCatalog {
   /** Whether the folders of this cluster and the previous ones have been listed. */
   isListed = false;
   /** Whether every cluster's folder has been listed to its end. */

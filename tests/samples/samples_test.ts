@@ -17,7 +17,7 @@ import { statusSchema } from "../../src/api/schema.ts";
 import { isOpen, requestIdOf } from "../../src/api/transfer.ts";
 import { parseTransferRequest } from "../../src/api/transfer_request.ts";
 import { validateSpec } from "../../src/api/validate.ts";
-import { ANY_LIST, Catalog } from "../../src/backups/catalog.ts";
+import { ANY_LIST, BackupCatalog } from "../../src/backups/catalog.ts";
 import { openEncryptedBucket } from "../../src/backups/encryption/bucket.ts";
 import { parseKeys } from "../../src/backups/encryption/keys.ts";
 import { decryptStream } from "../../src/backups/encryption/streams.ts";
@@ -48,10 +48,10 @@ function onEachSample(name: string, test: (sample: Sample) => void | Promise<voi
   for (const sample of SAMPLES) Deno.test(`samples of ${sample.version}: ${name}`, () => test(sample));
 }
 
-async function readCatalog({ bucket, ageIdentity, clusterId }: Sample): Promise<Catalog> {
+async function readCatalog({ bucket, ageIdentity, clusterId }: Sample): Promise<BackupCatalog> {
   const url = pathToFileURL(bucket).href;
   const opened = await openEncryptedBucket(url, { ageIdentity }, undefined, systemClock, () => undefined);
-  const catalog = new Catalog(opened, clusterId, []);
+  const catalog = new BackupCatalog(opened, clusterId, []);
   await catalog.listTrusted(ANY_LIST, signal);
   await catalog.readSeries(catalog.all, "all", signal);
   return catalog;

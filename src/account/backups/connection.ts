@@ -6,7 +6,7 @@
  */
 import { type BackupSettings, PATHS_SHOWN } from "../../api/backups.ts";
 import { type Bucket, BucketError } from "../../backups/bucket.ts";
-import { ANY_LIST, Catalog, type Depth } from "../../backups/catalog.ts";
+import { ANY_LIST, BackupCatalog, type Depth } from "../../backups/catalog.ts";
 import type { Folder, Series } from "../../backups/layout.ts";
 import type { Tick } from "../../backups/listing.ts";
 import { isTrusted, type SeriesContents } from "../../backups/series.ts";
@@ -56,7 +56,7 @@ interface Owner {
 /** The state of one bucket. It is replaced when the URL, the encryption, the Secret or `previousClusters` changes. */
 export class BucketConnection {
   /** Set once the bucket is open. */
-  opened: { readonly catalog: Catalog; readonly reader: ResourceReader } | undefined;
+  opened: { readonly catalog: BackupCatalog; readonly reader: ResourceReader } | undefined;
   /** Why no backup can be written. */
   problem: string | undefined;
   /** Whether the last round could not even read the bucket. */
@@ -189,7 +189,7 @@ export class BucketConnection {
   }
 
   /** Returns the catalog if the bucket can be read. That is enough to restore backups. */
-  async #check(open: () => Promise<Bucket>, since: Tick): Promise<Catalog | undefined> {
+  async #check(open: () => Promise<Bucket>, since: Tick): Promise<BackupCatalog | undefined> {
     try {
       this.opened ??= this.#wrap(await open());
       const { catalog, reader } = this.opened;
@@ -217,7 +217,7 @@ export class BucketConnection {
   #wrap(bucket: Bucket) {
     const { clock, fence, scope, resources } = this.options;
     const cluster = scope.clusterId();
-    const catalog = new Catalog(
+    const catalog = new BackupCatalog(
       guardedBucket(bucket, cluster, clock, fence),
       cluster,
       scope.recovery?.previousClusters ?? [],
@@ -226,7 +226,7 @@ export class BucketConnection {
   }
 
   /** Checks that a Job can get keys, and that the bucket takes writes, unless that is known. */
-  async #test(catalog: Catalog): Promise<void> {
+  async #test(catalog: BackupCatalog): Promise<void> {
     const { bucket, cluster } = catalog;
     const probe = `${cluster}/${PROBE}`;
     // A warning must end soon after its fix, even if no Job is due.
@@ -245,13 +245,13 @@ export class BucketConnection {
    * Checks that the bucket responds to reads. A missing or unreadable probe object is not an error, because
    * the object exists only briefly, and another class may be testing the same folder.
    */
-  async #readProbe({ bucket, cluster }: Catalog): Promise<void> {
+  async #readProbe({ bucket, cluster }: BackupCatalog): Promise<void> {
     await bucket.read(`${cluster}/${PROBE}`, this.signal).catch((error: unknown) => {
       if (!(error instanceof BucketError) || error.kind === "unavailable") throw error;
     });
   }
 
-  async #listOthers(catalog: Catalog, since: Tick): Promise<void> {
+  async #listOthers(catalog: BackupCatalog, since: Tick): Promise<void> {
     try {
       await catalog.listOthers(since, this.signal);
       this.othersProblem = undefined;
@@ -264,14 +264,14 @@ export class BucketConnection {
   }
 
   /** Returns whether they have changed. */
-  #findMissingClusters(catalog: Catalog): boolean {
+  #findMissingClusters(catalog: BackupCatalog): boolean {
     const before = this.missingClusters;
     this.missingClusters = missingClusters(this.options, catalog);
     return !equal(before, this.missingClusters);
   }
 
   /** Surveys the bucket. Without a catalog, returns the previous survey, marked as incomplete. */
-  #survey(catalog: Catalog | undefined, listedAt: number): BucketSurvey {
+  #survey(catalog: BackupCatalog | undefined, listedAt: number): BucketSurvey {
     const { settings } = this.owner;
     if (catalog === undefined || settings === undefined) {
       return {
@@ -292,7 +292,7 @@ export class BucketConnection {
     );
   }
 
-  async #sweep(catalog: Catalog, isInformed: boolean): Promise<void> {
+  async #sweep(catalog: BackupCatalog, isInformed: boolean): Promise<void> {
     const { settings } = this.owner;
     try {
       const require = (series: readonly SeriesContents[]) => this.#require(catalog, series, "all", "routine");
@@ -310,7 +310,7 @@ export class BucketConnection {
   }
 
   /** Returns whether one database's series have been read. If not, it queues that, and another round follows. */
-  #require(catalog: Catalog, series: readonly SeriesContents[], depth: Depth, lane: Lane): boolean {
+  #require(catalog: BackupCatalog, series: readonly SeriesContents[], depth: Depth, lane: Lane): boolean {
     if (catalog.isRead(series, depth)) return true;
     this.#awaited.add(lane);
     this.#queues[lane].add(series[0]!.series, () => catalog.readSeries(series, depth, this.signal));

@@ -8,7 +8,7 @@ import { TAG } from "../../api/constants.ts";
 import { firstIdOf } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { type Bucket, BucketError } from "../../backups/bucket.ts";
-import { ANY_LIST, type Catalog } from "../../backups/catalog.ts";
+import { ANY_LIST, type BackupCatalog } from "../../backups/catalog.ts";
 import { databaseKeyOf, DISMISSAL, END_MARKER, type Series, seriesIn } from "../../backups/layout.ts";
 import type { Dismissal } from "../../backups/manifest.ts";
 import { isTrusted, lastBackupTime } from "../../backups/series.ts";
@@ -49,9 +49,9 @@ export interface BucketReport {
   readonly survey: BucketSurvey | undefined;
   /** The entries of `previousClusters` that have no backups in the bucket. */
   readonly missingClusters: readonly string[];
-  /** See `Catalog.folders`. */
+  /** See `BackupCatalog.folders`. */
   readonly folders: readonly string[] | undefined;
-  /** See `Catalog.unlistable`. */
+  /** See `BackupCatalog.unlistable`. */
   readonly unlistable: readonly string[] | undefined;
 }
 
@@ -184,7 +184,7 @@ export class BackupKeeper {
   use<T>(
     object: ExternalDatabase,
     signal: AbortSignal,
-    work: (catalog: Catalog) => T | Promise<T>,
+    work: (catalog: BackupCatalog) => T | Promise<T>,
   ): Promise<T> {
     return this.#request(async (catalog, reader) => {
       await reader.load(this.#latest(object), signal);
@@ -252,12 +252,12 @@ export class BackupKeeper {
    * Returns the timestamp for a new marker. A marker can be ignored if a backup is newer, so the result is
    * never before the last backup, even if a wrong clock has dated that backup in the future.
    */
-  #markerTime(catalog: Catalog, databaseKey: string): string {
+  #markerTime(catalog: BackupCatalog, databaseKey: string): string {
     const lastBackup = lastBackupTime(...catalog.ofDatabase(databaseKey).filter(isTrusted));
     return new Date(Math.max(this.options.clock.now(), lastBackup)).toISOString();
   }
 
-  async #request<T>(work: (catalog: Catalog, reader: ResourceReader) => Promise<T>): Promise<T> {
+  async #request<T>(work: (catalog: BackupCatalog, reader: ResourceReader) => Promise<T>): Promise<T> {
     const connection = this.#connection;
     if (!connection?.opened?.catalog.isListed) {
       throw new BucketError("unavailable", connection?.problem ?? NOT_LISTED);

@@ -6,7 +6,7 @@
 import { ANNOTATION } from "../../api/constants.ts";
 import { recordedFirstId } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { ANY_LIST, type Catalog } from "../../backups/catalog.ts";
+import { ANY_LIST, type BackupCatalog } from "../../backups/catalog.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
 import type { Tick } from "../../backups/listing.ts";
 import { isTrusted, isUnended, type SeriesContents } from "../../backups/series.ts";
@@ -58,7 +58,7 @@ export class ResourceReader {
   readonly #needs = new Map<string, Need>();
 
   constructor(
-    private readonly catalog: Catalog,
+    private readonly catalog: BackupCatalog,
     private readonly queues: Record<Lane, ReadQueue>,
     private readonly resources: Pick<AccountResources, "wake" | "isKnown" | "latest">,
     private readonly signal: AbortSignal,

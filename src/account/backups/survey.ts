@@ -8,7 +8,7 @@ import type { BackupSettings } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
 import { firstIdOf, serverOf } from "../../api/provider_id.ts";
 import { type ExternalDatabase, keyText } from "../../api/schema.ts";
-import type { Catalog } from "../../backups/catalog.ts";
+import type { BackupCatalog } from "../../backups/catalog.ts";
 import { END_MARKER, FILES, placeOf, timeInBackupId } from "../../backups/layout.ts";
 import {
   isTrusted,
@@ -44,7 +44,7 @@ type Require = (series: readonly SeriesContents[]) => boolean;
 /** Surveys a bucket that was listed at `listedAt`, in milliseconds since the epoch. Every server must have been read. */
 export function survey(
   options: SweepOptions,
-  catalog: Catalog,
+  catalog: BackupCatalog,
   { url, intervalMs, listedAt }: BackupSettings & { readonly listedAt: number },
   require: Require,
 ): BucketSurvey {
@@ -106,7 +106,7 @@ export function survey(
 }
 
 /** Returns the series of the databases that only unlisted clusters have backed up, and that a resource has started without. */
-function missedSeries({ resources, inventory }: SweepOptions, catalog: Catalog): Set<SeriesContents> {
+function missedSeries({ resources, inventory }: SweepOptions, catalog: BackupCatalog): Set<SeriesContents> {
   const isForeign = ({ databaseKey }: SeriesContents) =>
     !catalog.ofDatabase(databaseKey).some((each) => isTrusted(each) && each.lastBackupAt !== undefined);
   return new Set(
@@ -129,7 +129,7 @@ function takersOf(all: readonly SeriesContents[], now: number): string[] {
 /** Returns the clusters that have other timelines of the resources' databases. */
 function concernsOf(
   { resources }: SweepOptions,
-  catalog: Catalog,
+  catalog: BackupCatalog,
   since: number,
   require: Require,
 ): Concerns {
@@ -147,7 +147,10 @@ function concernsOf(
 }
 
 /** Returns the entries of `previousClusters` that have written nothing to a listed bucket. */
-export function missingClusters({ scope, inventory, resources }: SweepOptions, catalog: Catalog): string[] {
+export function missingClusters(
+  { scope, inventory, resources }: SweepOptions,
+  catalog: BackupCatalog,
+): string[] {
   const live = liveDatabases(inventory);
   // A rebuilt cluster can have the lost one's ID, so the backups that it may have taken itself prove nothing.
   const isEarlier = (series: SeriesContents) => {
@@ -163,7 +166,11 @@ export function missingClusters({ scope, inventory, resources }: SweepOptions, c
   return scope.recovery?.previousClusters?.filter((id) => !found.has(id)) ?? [];
 }
 
-function hasBackupBefore(catalog: Catalog, series: SeriesContents, { metadata }: ExternalDatabase): boolean {
+function hasBackupBefore(
+  catalog: BackupCatalog,
+  series: SeriesContents,
+  { metadata }: ExternalDatabase,
+): boolean {
   return catalog.objectsOf(series).keys().some((key) => {
     const place = placeOf(key);
     return place && "id" in place &&
@@ -171,7 +178,7 @@ function hasBackupBefore(catalog: Catalog, series: SeriesContents, { metadata }:
   });
 }
 
-function otherClusters(catalog: Catalog, require: Require): BucketSurvey["otherClusters"] {
+function otherClusters(catalog: BackupCatalog, require: Require): BucketSurvey["otherClusters"] {
   const others = catalog.all.filter((each) =>
     !isTrusted(each) && each.lastBackupAt !== undefined && !each.isRenamed
   );

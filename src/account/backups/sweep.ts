@@ -6,7 +6,7 @@
 import type { BackupSettings } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
 import { firstIdOf } from "../../api/provider_id.ts";
-import type { Catalog } from "../../backups/catalog.ts";
+import type { BackupCatalog } from "../../backups/catalog.ts";
 import { databaseKeyOf, END_MARKER, FILES, type Folder } from "../../backups/layout.ts";
 import type { SeriesContents } from "../../backups/series.ts";
 import { type Database, isLeftBehind } from "../../providers/provider.ts";
@@ -32,7 +32,7 @@ export interface SweepOptions {
  */
 export async function sweep(
   { clock, log, scope, inventory, resources }: SweepOptions,
-  catalog: Catalog,
+  catalog: BackupCatalog,
   settings: BackupSettings,
   require: (series: readonly SeriesContents[]) => boolean,
   signal: AbortSignal,
@@ -101,7 +101,7 @@ function hasLiveData(database: Database): boolean {
 }
 
 /** The manifest goes first, so that an interruption leaves no backup that lacks its dump. */
-async function remove(catalog: Catalog, { folder }: Folder, signal: AbortSignal): Promise<void> {
+async function remove(catalog: BackupCatalog, { folder }: Folder, signal: AbortSignal): Promise<void> {
   for (const file of new Set([FILES.manifest, ...Object.values(FILES)])) {
     await catalog.delete(`${folder}/${file}`, signal);
   }

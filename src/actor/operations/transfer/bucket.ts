@@ -6,7 +6,7 @@
 import { TAG } from "../../../api/constants.ts";
 import { asFirstId, recordedFirstId } from "../../../api/provider_id.ts";
 import type { OpenTransfer } from "../../../api/transfer.ts";
-import type { Catalog } from "../../../backups/catalog.ts";
+import type { BackupCatalog } from "../../../backups/catalog.ts";
 import { FILES, seriesIn, seriesOf } from "../../../backups/layout.ts";
 import {
   type Backup,
@@ -36,7 +36,7 @@ function folderOf({ ctx }: OperationRun, { target, backup }: OpenTransfer): stri
 }
 
 async function readDescription(
-  catalog: Catalog,
+  catalog: BackupCatalog,
   folder: string,
   signal: AbortSignal,
 ): Promise<BackupDescription> {
