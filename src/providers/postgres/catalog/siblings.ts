@@ -81,7 +81,7 @@ export function leftDataOf({ row, record }: Family): LeftData | undefined {
   return { name, limit, siblingName, point: pointName(hasReturned ? "Returned" : "Moved", time), time };
 }
 
-/** Returns the ledger with the time at which someone was found to have created the database again, if anyone has. */
+/** Returns the transfer state with the time at which someone was found to have created the database again, if anyone has. */
 export function withRecreation({ row, record }: Family): DatabaseRecord["transfers"] {
   if (!isRecreated(row, record)) return record?.transfers;
   // A database without any request can still have backups to protect.

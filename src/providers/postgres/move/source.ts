@@ -24,11 +24,11 @@ import type { Connection } from "../dump/program.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { checkSessions, requireSwappable } from "../transfer/checks.ts";
 import {
-  type Ledger,
   outcomeOf,
   readOwned,
   requireOpen,
-  saveLedger,
+  saveTransferState,
+  type TransferState,
   withAttempt,
 } from "../transfer/request.ts";
 import { closeSource, describeSource } from "../transfer/source.ts";
@@ -71,7 +71,7 @@ export interface OpenedBlueprint extends Blueprint {
   readonly mayStart: string;
 }
 
-type Move = NonNullable<Ledger["move"]>;
+type Move = NonNullable<TransferState["move"]>;
 
 /** Returns the source of a move. */
 export function moveSource({ change }: Steps, transfer: TransferRef): Source<Blueprint, OpenedBlueprint> {
@@ -169,14 +169,17 @@ function startSignal({ request, attempt }: TransferRef): string {
 async function open(step: Step, transfer: TransferRef, login: TemporaryLogin): Promise<OpenedBlueprint> {
   await closeSource(step, transfer.owner);
   const found = await readUnchanged(step, transfer.owner);
-  const ledger = withAttempt(found, transfer);
-  const move = requireStage(ledger, transfer, "accepted");
+  const transferState = withAttempt(found, transfer);
+  const move = requireStage(transferState, transfer, "accepted");
   const blueprint = await describe(step, found, transfer);
-  const save = saveLedger(found, { ...ledger, move: { ...move, digest: digestOf(blueprint) } });
+  const save = saveTransferState(found, { ...transferState, move: { ...move, digest: digestOf(blueprint) } });
   const expected = startSignal(transfer);
   return {
     ...blueprint,
-    record: { ...found.record, transfers: { ...ledger, recreatedAt: withRecreation(found)?.recreatedAt } },
+    record: {
+      ...found.record,
+      transfers: { ...transferState, recreatedAt: withRecreation(found)?.recreatedAt },
+    },
     connection: await admit(step, found, transfer.owner, { ...login, forcing: blueprint.forcing }, save),
     mayStart:
       `(SELECT shobj_description(oid, 'pg_authid') FROM pg_roles WHERE rolname = session_user) = ${expected}`,
@@ -215,8 +218,8 @@ async function currentDigest(step: Step, transfer: TransferRef): Promise<string 
 async function stopWriters(step: Step, transfer: TransferRef, digest: string | null): Promise<void> {
   const { session } = step;
   const found = await readUnchanged(step, transfer.owner);
-  const ledger = requireOpen(found, transfer);
-  const move = requireStage(ledger, transfer, "accepted", "stopped");
+  const transferState = requireOpen(found, transfer);
+  const move = requireStage(transferState, transfer, "accepted", "stopped");
   if (move.writes !== undefined) return;
   // The applications kept running while the pod started, and the target lacks what they changed outside the dump.
   const isCurrent = move.stage === "stopped" || move.digest === digest;
@@ -227,7 +230,7 @@ async function stopWriters(step: Step, transfer: TransferRef, digest: string | n
   const { own, users, enabled } = await readLogins(session, found);
   const stopped: Move = { ...move, stage: "stopped", logins: move.logins ?? enabled };
   const stop = [
-    saveLedger(found, { ...ledger, move: stopped }),
+    saveTransferState(found, { ...transferState, move: stopped }),
     ...enabled.map((name) => allowLogin(name, false)),
   ];
   await force(session, users, stop.join("; "));
@@ -236,7 +239,7 @@ async function stopWriters(step: Step, transfer: TransferRef, digest: string | n
   await session.mutate(`${endSessions}; SELECT pg_sleep(0.05); ${endSessions}`);
   const writes = await requireQuiet(session, found, own, users);
   const reader = identifier(copyLoginName(found.key, transfer.owner));
-  const save = saveLedger(found, { ...ledger, move: { ...stopped, writes } });
+  const save = saveTransferState(found, { ...transferState, move: { ...stopped, writes } });
   await session.mutate(`${save}; COMMENT ON ROLE ${reader} IS ${startSignal(transfer)}`);
 }
 
@@ -249,11 +252,11 @@ export async function abort(
   const found = await readRecord();
   const outcome = outcomeOf(found.record, transfer);
   if (outcome !== "open") return outcome;
-  const ledger = requireOpen(found, transfer);
-  const { move, last } = ledger;
+  const transferState = requireOpen(found, transfer);
+  const { move, last } = transferState;
   if (mayRetry && move?.stage === "accepted") {
-    const aborted = { ...ledger, move: { ...move, digest: undefined } };
-    if (last.attempt <= transfer.attempt) await session.mutate(saveLedger(found, aborted));
+    const aborted = { ...transferState, move: { ...move, digest: undefined } };
+    if (last.attempt <= transfer.attempt) await session.mutate(saveTransferState(found, aborted));
     return "open";
   }
   const restarts = await restartLogins(session, found, move?.logins ?? []);
@@ -277,8 +280,8 @@ export async function switchOver(step: Step, transfer: TransferRef, address: str
   const { session } = step;
   const found = await readUnchanged(step, transfer.owner);
   if (movedTo(found.database) === transfer.target) return;
-  const ledger = requireOpen(found, transfer);
-  const move = requireStage(ledger, transfer, "stopped");
+  const transferState = requireOpen(found, transfer);
+  const move = requireStage(transferState, transfer, "stopped");
   if (!found.exists) throw cannotMove("Someone dropped the database during the move.");
   await regainRoles(session, found);
   const { own, users, enabled } = await readLogins(session, found);
@@ -301,8 +304,8 @@ export async function switchOver(step: Step, transfer: TransferRef, address: str
     ? []
     : await prepareRename(session, found, siblingPrefix(found.key, "moved") + found.row.now.getTime());
   await closeOld(session, found, {
-    ...ledger,
-    last: { ...ledger.last, outcome: "committed" },
+    ...transferState,
+    last: { ...transferState.last, outcome: "committed" },
     move: { to: move.to, stage: "switched", switchedAt: found.row.now.toISOString(), address },
   }, renaming);
 }
@@ -342,7 +345,7 @@ async function readUnchanged(step: Step, uid: string): Promise<Recorded> {
 
 /** Returns the move. Throws `rejected` unless it is this attempt's, and in one of the stages. */
 function requireStage(
-  { last, move }: Ledger,
+  { last, move }: TransferState,
   { attempt, target }: TransferRef,
   ...stages: Move["stage"][]
 ): Move {

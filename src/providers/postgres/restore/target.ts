@@ -24,11 +24,11 @@ import {
 import {
   accept,
   generationOf,
-  type Ledger,
   outcomeOf,
   readOwned,
   requireOpen,
-  saveLedger,
+  saveTransferState,
+  type TransferState,
   withAttempt,
 } from "../transfer/request.ts";
 import type { OpenedDatabase } from "../transfer/source.ts";
@@ -188,25 +188,25 @@ export async function tryStaging(
 async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin, source: OpenedDatabase) {
   const { session } = step;
   const found = await readLive(step, transfer);
-  const ledger = withAttempt(found, transfer);
+  const transferState = withAttempt(found, transfer);
   await requireSwappable(session, found);
   requireFillable(found, source);
   const lost = await losses(step, transfer, found, source);
-  const { program, notices } = await prepareStaging(step, found, ledger, login, source);
+  const { program, notices } = await prepareStaging(step, found, transferState, login, source);
   return { program, notices: [...lost, ...notices] };
 }
 
-/** Makes a staging database and its login, saves `ledger` with them, and returns the program that fills it. */
+/** Makes a staging database and its login, saves `transferState` with them, and returns the program that fills it. */
 export async function prepareStaging(
   step: Step,
   found: Recorded,
-  ledger: Ledger,
+  transferState: TransferState,
   login: TemporaryLogin,
   source: OpenedDatabase,
 ) {
   const { server, session } = step;
   const name = newSiblingName(found.row, "staging");
-  await session.mutate(saveLedger(found, { ...ledger, staging: { name } }));
+  await session.mutate(saveTransferState(found, { ...transferState, staging: { name } }));
   await removeStaging(step, found);
   const { notices, ...plan } = await makeStaging(step, found, name, source);
   // The owner of a dropped import could not be checked until it had a database.
@@ -220,7 +220,7 @@ export async function prepareStaging(
     FILLER,
     login,
     grantConnect(found.owner, name, copyLoginName(found.key, FILLER)),
-    saveLedger(found, { ...ledger, staging: { name, instance, settings } }),
+    saveTransferState(found, { ...transferState, staging: { name, instance, settings } }),
   );
   const program = copyProgram({ ...plan, source: source.connection, target }, server.parameters.jobImage);
   return { program, notices };
@@ -239,9 +239,9 @@ async function abort(
     return "aborted";
   }
   // The swap accepts only the staging database that the record names.
-  const ledger = requireOpen(found, transfer);
-  if (ledger.last.attempt <= transfer.attempt) {
-    await session.mutate(saveLedger(found, { ...ledger, staging: undefined }));
+  const transferState = requireOpen(found, transfer);
+  if (transferState.last.attempt <= transfer.attempt) {
+    await session.mutate(saveTransferState(found, { ...transferState, staging: undefined }));
   }
   return "open";
 }
@@ -256,5 +256,5 @@ export async function discardStaging(step: Step): Promise<void> {
   await regainRoles(step.session, found);
   await removeStaging(step, found);
   if (transfers?.staging === undefined) return;
-  await step.session.mutate(saveLedger(found, { ...transfers, staging: undefined }));
+  await step.session.mutate(saveTransferState(found, { ...transfers, staging: undefined }));
 }

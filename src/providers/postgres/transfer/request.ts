@@ -12,7 +12,7 @@ import { cannotRestore, requireInService } from "./checks.ts";
 import type { Recorded, Step } from "./step.ts";
 
 /** What a record says about its transfers. */
-export type Ledger = NonNullable<DatabaseRecord["transfers"]>;
+export type TransferState = NonNullable<DatabaseRecord["transfers"]>;
 
 /** Reads the record of a database that may have been dropped. Throws `rejected` unless it is this resource's. */
 export async function readOwned({ readRecord }: Step, uid: string): Promise<Recorded> {
@@ -34,23 +34,23 @@ export function outcomeOf({ transfers }: DatabaseRecord, { request }: TransferRe
 }
 
 /** Returns what the record says about the request. Throws `rejected` unless that is open. */
-export function requireOpen({ record }: Recorded, transfer: TransferRef): Ledger {
+export function requireOpen({ record }: Recorded, transfer: TransferRef): TransferState {
   if (record.transfers !== undefined && outcomeOf(record, transfer) === "open") return record.transfers;
   throw cannotRestore(
     "The server has ended this request, or has accepted a later one. Run the command again.",
   );
 }
 
-/** Returns the ledger with a new attempt. Throws `rejected` if the request is not open, or has had this attempt. */
-export function withAttempt(found: Recorded, transfer: TransferRef): Ledger {
-  const ledger = requireOpen(found, transfer);
-  const { last } = ledger;
+/** Returns the transfer state with a new attempt. Throws `rejected` if the request is not open, or has had this attempt. */
+export function withAttempt(found: Recorded, transfer: TransferRef): TransferState {
+  const transferState = requireOpen(found, transfer);
+  const { last } = transferState;
   if (transfer.attempt <= last.attempt) throw cannotRestore(`Attempt ${last.attempt} has already begun.`);
-  return { ...ledger, last: { ...last, attempt: transfer.attempt } };
+  return { ...transferState, last: { ...last, attempt: transfer.attempt } };
 }
 
-/** Returns the statement that saves a ledger. */
-export function saveLedger(found: Recorded, transfers: Ledger): string {
+/** Returns the statement that saves a transfer state. */
+export function saveTransferState(found: Recorded, transfers: TransferState): string {
   return saveRecord(found, { ...found.record, transfers });
 }
 
@@ -69,7 +69,7 @@ export async function accept(step: Step, transfer: TransferRef, generation: numb
   const move = transfer.kind === "Move" ? { to: transfer.target, stage: "accepted" } as const : undefined;
   const earlierCommit = committedGeneration(transfers);
   await step.session.mutate(
-    saveLedger(found, {
+    saveTransferState(found, {
       ...transfers,
       generation: generation + 1,
       earlierCommit,
