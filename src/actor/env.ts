@@ -24,7 +24,7 @@ import type { Metrics } from "../telemetry/metrics.ts";
 import { type Clock, rfc3339 } from "../util/clock.ts";
 import type { Entropy } from "../util/passwords.ts";
 import { messageOf } from "../util/text.ts";
-import type { History } from "./history/history.ts";
+import type { ActorHistory } from "./history/history.ts";
 import type { ReconcileTracer } from "./reconcile_tracer.ts";
 import type { ActorStores, OperationContext } from "./stores.ts";
 
@@ -107,7 +107,7 @@ export interface OperationEnv extends AccountEnv {
    */
   readonly suspectRewind: (known: ExternalDatabase) => void;
   /** Omit to disable history recording. */
-  readonly history?: Pick<History, "begin" | "inherit"> | undefined;
+  readonly history?: Pick<ActorHistory, "begin" | "inherit"> | undefined;
   readonly classOf: (object: ExternalDatabase) => string;
   /** Runs `start` once the resource's class has its finalizer. */
   readonly holdClass: (

@@ -33,7 +33,7 @@ import { type Clock, MAX_TIMER_MS, NEVER, type TimerId } from "../util/clock.ts"
 import { equal } from "../util/equal.ts";
 import type { Random } from "../util/random.ts";
 import type { OperationEnv, StateReport } from "./env.ts";
-import type { History } from "./history/history.ts";
+import type { ActorHistory } from "./history/history.ts";
 import { runOperation } from "./operations/run.ts";
 import { StatusWriter } from "./status/status_writer.ts";
 import { ActorStores } from "./stores.ts";
@@ -75,7 +75,7 @@ export interface RunnerEnv {
   readonly random: Random;
   readonly onTransition: (transition: Transition) => void;
   readonly inspect?: ((inspection: InspectionEvent) => void) | undefined;
-  readonly history?: Pick<History, "step" | "restarted"> | undefined;
+  readonly history?: Pick<ActorHistory, "step" | "restarted"> | undefined;
   /** Called when an actor crashes. `crashes` counts consecutive crashes. */
   readonly onCrash: (runner: ActorRunner, error: unknown, crashes: number) => void;
   /** Called when a resource change is reconciled from the cache, without a provider call. */

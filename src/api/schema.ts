@@ -25,10 +25,10 @@ import { annotationsSchema, extraKeysSchema, labelsSchema } from "./secret_templ
 import { tagsSchema } from "./tags.ts";
 import {
   copiedFromSchema,
-  historyEntrySchema,
   scheduledTransferSchema,
   sourceSchema,
   TRANSFER_LIMITS,
+  transferHistoryEntrySchema,
   transferSchema,
 } from "./transfer_schema.ts";
 import { ACCESS_LEVELS, MAX_USERS, USER_NAME } from "./users.ts";
@@ -372,7 +372,7 @@ export const statusSchema = z.object({
   transfer: transferSchema.optional().describe(
     "The progress of the current copy, restore or move, or the answer to the last request for one.",
   ),
-  transferHistory: z.array(historyEntrySchema).max(TRANSFER_LIMITS.history).optional().describe(
+  transferHistory: z.array(transferHistoryEntrySchema).max(TRANSFER_LIMITS.history).optional().describe(
     "The last five transfers that were accepted, newest first. Checks and refused requests are not listed.",
   ),
   restorePoints: restorePointsSchema.optional().describe(

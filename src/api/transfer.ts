@@ -158,7 +158,8 @@ export interface EndedTransfer extends AcceptedTransfer {
 }
 
 /** An entry of `status.transferHistory`. It lacks what only a running transfer needs. */
-export interface HistoryEntry extends Omit<EndedTransfer, "source" | "attempt" | "sourceBytes" | "trial"> {
+export interface TransferHistoryEntry
+  extends Omit<EndedTransfer, "source" | "attempt" | "sourceBytes" | "trial"> {
   readonly source: Omit<TransferSource, "uid" | "className">;
   /** For a complete restore or undo, the generation that the database's record had afterward. */
   readonly generation?: number | undefined;
@@ -173,7 +174,9 @@ export function requestIdOf(annotation: string): string {
 }
 
 /** Returns whether a transfer is open. One that has lost its source or target through an edit is not. */
-export function isOpen(transfer: TransferStatus | HistoryEntry | undefined): transfer is OpenTransfer {
+export function isOpen(
+  transfer: TransferStatus | TransferHistoryEntry | undefined,
+): transfer is OpenTransfer {
   if (transfer === undefined || !("source" in transfer && "target" in transfer)) return false;
   return OPEN_PHASES.some((phase) => phase === transfer.phase);
 }

@@ -6,11 +6,11 @@
 import * as z from "zod";
 import { trialKindSchema } from "./backup_schema.ts";
 import {
-  type HistoryEntry,
   OPEN_PHASES,
   type OpenTransfer,
   RESULTS,
   TRANSFER_KINDS,
+  type TransferHistoryEntry,
   type TransferStatus,
 } from "./transfer.ts";
 
@@ -92,7 +92,7 @@ export const scheduledTransferSchema = z.object({
 }).omit({ notices: true }) as z.ZodType as z.ZodType<OpenTransfer>;
 
 /** Schema of an entry of `status.transferHistory`. */
-export const historyEntrySchema = z.object({
+export const transferHistoryEntrySchema = z.object({
   phase: z.enum(RESULTS).describe("The result."),
   ...fields,
   time: time.describe("When the transfer ended."),
@@ -102,7 +102,7 @@ export const historyEntrySchema = z.object({
   source: sourceSchema.omit({ uid: true, className: true }).optional().describe(
     "The database that was read.",
   ),
-}).omit({ attempt: true, sourceBytes: true }) as z.ZodType as z.ZodType<HistoryEntry>;
+}).omit({ attempt: true, sourceBytes: true }) as z.ZodType as z.ZodType<TransferHistoryEntry>;
 
 /** Schema of `status.copiedFrom`. */
 export const copiedFromSchema = z.object({

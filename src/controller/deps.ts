@@ -11,7 +11,7 @@ import type { Jobs } from "../kube/jobs_port.ts";
 import type { Cluster, EventRecorder } from "../kube/port.ts";
 import type { Secrets } from "../kube/secrets_port.ts";
 import type { DatabaseProvider } from "../providers/provider.ts";
-import type { History } from "../actor/history/history.ts";
+import type { ActorHistory } from "../actor/history/history.ts";
 import type { RunnerEnv, Transition } from "../actor/runner.ts";
 import type { ReflectorTuning } from "../kube/reflector/options.ts";
 import type { ClassesDeps } from "./classes/runtime.ts";
@@ -58,6 +58,6 @@ export interface OperatorDeps extends OperatorSettings, Services {
   readonly onTransition?: (transition: Transition) => void;
   readonly inspect?: RunnerEnv["inspect"];
   /** Records each actor's transitions and calls. @default no history */
-  readonly history?: History | undefined;
+  readonly history?: ActorHistory | undefined;
   readonly reflector?: ReflectorTuning;
 }

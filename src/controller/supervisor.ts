@@ -22,7 +22,7 @@ import { DriftMetrics } from "../actor/drift_metrics.ts";
 import { fanOut } from "./fan_out.ts";
 import { LoginChecker } from "./login_checker.ts";
 import { ReconcileQueue } from "./reconcile_queue.ts";
-import type { History } from "../actor/history/history.ts";
+import type { ActorHistory } from "../actor/history/history.ts";
 import { WorkQueue } from "./work_queue.ts";
 import type { ListResult } from "../account/polling/poller.ts";
 import type { ReconcileTracer } from "../actor/reconcile_tracer.ts";
@@ -60,7 +60,7 @@ export interface SupervisorOptions extends
   /** Links transition logs to reconcile spans. */
   readonly tracer: Pick<ReconcileTracer, "within" | "end">;
   /** Records resource updates, actor crashes and deletions. */
-  readonly history?: History | undefined;
+  readonly history?: ActorHistory | undefined;
   /** Milliseconds after which an idle actor is stopped until something changes. @default 5_000 */
   readonly hibernateAfterMs?: number | undefined;
 }

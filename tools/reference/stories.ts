@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { History } from "../../src/actor/history/history.ts";
+import { ActorHistory } from "../../src/actor/history/history.ts";
 import { diagramStates, flatten } from "../../src/dashboard/chart/chart.ts";
 import { type Arrow, type Box, type Diagram, LINE, WIDTH, wrap } from "../../src/dashboard/chart/diagram.ts";
 import { definingPath, stepOf, topOf } from "../../src/statechart/path.ts";
@@ -180,8 +180,8 @@ export async function drawStory(story: Story): Promise<Diagram> {
 
 async function run({ words, play }: Story): Promise<Step[]> {
   const steps: Step[] = [];
-  class Recorder extends History {
-    override step(...args: Parameters<History["step"]>): void {
+  class Recorder extends ActorHistory {
+    override step(...args: Parameters<ActorHistory["step"]>): void {
       super.step(...args);
       const path = statePathOf(args[0]);
       if (steps.length === 0 || steps.findLast((step) => step.path !== "")?.path === path) return;

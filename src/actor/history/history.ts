@@ -57,7 +57,7 @@ type Microstep = Extract<InspectionEvent, { type: "@xstate.microstep" }>;
 type Summary = Record<"events" | "guards" | "via", string[]>;
 
 /** The history recorder that all actors share. */
-export class History {
+export class ActorHistory {
   /** Counts for all actors, since the process started. */
   readonly totals = { restarts: 0, cacheHits: 0, providerCalls: 0 };
   readonly #live = new Map<string, ResourceHistory>();

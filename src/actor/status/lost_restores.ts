@@ -4,7 +4,7 @@
  * @module
  */
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
-import type { HistoryEntry } from "../../api/transfer.ts";
+import type { TransferHistoryEntry } from "../../api/transfer.ts";
 import type { Database } from "../../providers/provider.ts";
 
 const LOST = {
@@ -18,7 +18,7 @@ export function lostRestores(
   { transfer, transferHistory = [] }: ExternalDatabaseStatus,
   { id, transfers }: Database,
 ): ExternalDatabaseStatus {
-  const isLost = ({ phase, target, generation = 0 }: HistoryEntry) =>
+  const isLost = ({ phase, target, generation = 0 }: TransferHistoryEntry) =>
     phase === "Complete" && target === id && generation > (transfers?.generation ?? 0);
   const lost = transferHistory.filter(isLost).map(({ request }) => request);
   if (lost.length === 0) return {};

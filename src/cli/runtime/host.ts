@@ -26,7 +26,7 @@ import { createEventsPort, EventQueue } from "../../kube/events.ts";
 import { createLeasePort } from "../../kube/client/lease.ts";
 import { Transport } from "../../kube/transport/transport.ts";
 import { logFirstError } from "../../actor/history/failure.ts";
-import { History } from "../../actor/history/history.ts";
+import { ActorHistory } from "../../actor/history/history.ts";
 import { Operator } from "../../controller/manager.ts";
 import { LeaderRunner } from "../../controller/leader_runner.ts";
 import { serveOperator } from "../../dashboard/server/http.ts";
@@ -117,7 +117,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
     events: createEventsPort(transport),
     reportingInstance: identity,
   });
-  const history = new History(clock, { onFailure: logFirstError({ log, metrics }) });
+  const history = new ActorHistory(clock, { onFailure: logFirstError({ log, metrics }) });
   const leader = new LeaderRunner({
     operator: (fence) =>
       new Operator({

@@ -6,9 +6,9 @@
 import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import {
-  type HistoryEntry,
   isOpen,
   requestIdOf,
+  type TransferHistoryEntry,
   type TransferKind,
   type TransferStatus,
 } from "../../api/transfer.ts";
@@ -31,7 +31,7 @@ export function requestIn(database: ExternalDatabase): TransferRequest {
 }
 
 /** What the status says about a request. */
-export type Answer = TransferStatus | HistoryEntry;
+export type Answer = TransferStatus | TransferHistoryEntry;
 
 /** Returns the answer to the request with this ID. A later request leaves it only in the history. */
 export function answerTo(request: string, { status = {} }: ExternalDatabase): Answer | undefined {

@@ -5,7 +5,7 @@
  */
 import { BACKUP_PREFIX } from "../../api/backups.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
-import { type HistoryEntry, isOpen } from "../../api/transfer.ts";
+import { isOpen, type TransferHistoryEntry } from "../../api/transfer.ts";
 import { isEnding, nounOf } from "../cluster/transfer_status.ts";
 import type { Field } from "./fields.ts";
 import { ageOf, table } from "./format.ts";
@@ -50,7 +50,7 @@ export function historyLines(status: ExternalDatabaseStatus): string[] {
 }
 
 function otherEnd(
-  { kind, source, target }: Omit<HistoryEntry, "phase">,
+  { kind, source, target }: Omit<TransferHistoryEntry, "phase">,
   status: ExternalDatabaseStatus,
 ): string {
   if (kind === "Backup") return "to the bucket";

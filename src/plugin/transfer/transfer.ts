@@ -11,10 +11,10 @@ import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import {
   type CheckedTransfer,
-  type HistoryEntry,
   isOpen,
   requestIdOf,
   type SqlFix,
+  type TransferHistoryEntry,
 } from "../../api/transfer.ts";
 import type { TransferIntent, TransferRequest } from "../../api/transfer_request.ts";
 import type { Invocation } from "../invocation.ts";
@@ -39,7 +39,7 @@ import { howToRetry } from "./retry.ts";
 const CHECK_TIMEOUT_MS = 360_000;
 
 /** A complete transfer. */
-export interface Finished extends HistoryEntry {
+export interface Finished extends TransferHistoryEntry {
   /** How long the command has waited for it, such as `72s`. */
   readonly elapsed: string;
 }

@@ -24,7 +24,7 @@ import { openTransfer } from "../model/transfer.ts";
 import { backupsOf } from "../queries/backups.ts";
 import { awaitsRecovery } from "../queries/loss.ts";
 import {
-  historyOf,
+  databaseHistoryOf,
   latestBackup,
   type NewestData,
   newestData,
@@ -136,7 +136,7 @@ function doubtAboutLostData(ctx: Context): NewestData | undefined {
 
 /** Returns a warning if a database that this one has replaced is still being backed up, or was. */
 export function olderTimelineNotices(ctx: Context): string[] {
-  const { own, points, unlisted = [] } = historyOf(ctx);
+  const { own, points, unlisted = [] } = databaseHistoryOf(ctx);
   const backups: Evidence[] = [...points, ...unlisted.filter(({ kind }) => kind !== "marker")];
   return (own === undefined ? [] : wentOnAfter(own, backups)).slice(0, 1).map(({ cluster, time }) =>
     `Cluster ${quote(cluster)} has gone on backing up the database that this one replaced, ` +

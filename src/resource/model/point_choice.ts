@@ -54,7 +54,7 @@ export interface UnlistedEvidence extends Evidence {
 }
 
 /** All that is known about one database. */
-export interface History {
+export interface DatabaseHistory {
   readonly now: number;
   /** Newest first. */
   readonly points: readonly Point[];
@@ -98,7 +98,7 @@ export type PointChoice =
   | { readonly outcome: "blocked"; readonly doubts: readonly Doubt[]; readonly otherwise: Verdict };
 
 /** Returns the point with a database's newest data, or why a person must decide. */
-export function choosePoint(history: History): PointChoice {
+export function choosePoint(history: DatabaseHistory): PointChoice {
   const latest = latestTimeline([history.own, ...history.points.map(({ timeline }) => timeline)]);
   const end = endOf(history, latest);
   const verdict = verdictOn(history, latest, end);
@@ -112,7 +112,7 @@ export function verdictOf(choice: PointChoice): Verdict {
   return choice.outcome === "blocked" ? choice.otherwise : choice;
 }
 
-function doubtsAbout(history: History, latest: Timeline, end: Point | undefined): Doubt[] {
+function doubtsAbout(history: DatabaseHistory, latest: Timeline, end: Point | undefined): Doubt[] {
   const { own, points, unlisted = [], unlistableFolders = [], missingClusters = [] } = history;
   // Backups of the resource's own timeline show that this is the bucket that its database used.
   const hasOwnBackups = own !== undefined && points.some((each) => isOn(own, each) && isBackup(each));
@@ -130,7 +130,7 @@ function doubtsAbout(history: History, latest: Timeline, end: Point | undefined)
 }
 
 /** The first rule that applies decides. */
-function verdictOn(history: History, latest: Timeline, end: Point | undefined): Verdict {
+function verdictOn(history: DatabaseHistory, latest: Timeline, end: Point | undefined): Verdict {
   const { own, lastBackup, now } = history;
   const points = history.points.filter((each) => isInHistory(latest, each));
   const flawed = (flaw: Flaw, name?: string): Verdict => ({ outcome: "flawed", flaw, name, points });
@@ -160,7 +160,7 @@ function verdictOn(history: History, latest: Timeline, end: Point | undefined): 
  * Returns a timeline's end. A later point whose timeline is unknown may belong to it, and so takes its place.
  * A backup that is dated in the future has the `time` at which the bucket wrote it, so a later one replaces it.
  */
-function endOf({ points, now }: History, timeline: Timeline): Point | undefined {
+function endOf({ points, now }: DatabaseHistory, timeline: Timeline): Point | undefined {
   const known = points.find((each) => isOn(timeline, each)) ??
     points.find((each) => isOrigin(timeline, each));
   const since = known?.time ?? timeline.origin?.time ?? timeline.start;
@@ -176,14 +176,18 @@ function isOrigin({ origin }: Timeline, { name, timeline, time }: Point): boolea
 }
 
 /** Returns whether the bucket has neither a backup of a timeline, nor anything later of it. */
-function lacks({ points }: History, timeline: Timeline, backup: Pick<Point, "name" | "time">): boolean {
+function lacks(
+  { points }: DatabaseHistory,
+  timeline: Timeline,
+  backup: Pick<Point, "name" | "time">,
+): boolean {
   return !points.some((each) =>
     each.name === backup.name || (isOn(timeline, each) && each.time > backup.time)
   );
 }
 
 /** Returns the unlisted clusters' backups that continue the end's data. A rehearsal begins with the end, or before it. */
-function takersOf({ unlisted = [] }: History, latest: Timeline, end: Point): Evidence[] {
+function takersOf({ unlisted = [] }: DatabaseHistory, latest: Timeline, end: Point): Evidence[] {
   return lastOfEachCluster(unlisted.filter(({ kind, timeline, time }) => {
     if (kind === "marker" || timeline === undefined || timeline.start < latest.start) return false;
     if (timeline.start === latest.start) return time > end.time;
@@ -194,14 +198,14 @@ function takersOf({ unlisted = [] }: History, latest: Timeline, end: Point): Evi
 }
 
 /** Returns the timelines that the applications may have used instead of the latest. */
-function rivalsOf({ own, points }: History, latest: Timeline): Timeline[] {
+function rivalsOf({ own, points }: DatabaseHistory, latest: Timeline): Timeline[] {
   if (own !== undefined) return own.start < latest.start ? [own] : [];
   const timelines = wentOnAfter(latest, points).flatMap(({ timeline }) => timeline ?? []);
   return [...new Map(timelines.map((each) => [each.start, each])).values()];
 }
 
 /** For a new resource, returns a cluster's last backup if it cannot be read, and so may be of a later timeline. */
-function unreadableRival({ own, points }: History, latest: Timeline): Point | undefined {
+function unreadableRival({ own, points }: DatabaseHistory, latest: Timeline): Point | undefined {
   if (own !== undefined) return undefined;
   return lastOfEachCluster(points)
     .find(({ flaw, time }) => (flaw === "unreadable" || flaw === "newerFormat") && time > latest.start);

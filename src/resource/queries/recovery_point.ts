@@ -25,9 +25,9 @@ import { pointsIn, restoreTimeIn, unlistedIn } from "../model/evidence.ts";
 import { databasesIn } from "../model/lost_databases.ts";
 import {
   choosePoint,
+  type DatabaseHistory,
   type Evidence,
   type Flaw,
-  type History,
   isBackup,
   isInHistory,
   type Point,
@@ -64,12 +64,12 @@ export function newestDataOf(ctx: Context, keys: readonly string[]): NewestData 
   const { otherFolders } = ctx.view.backups ?? {};
   if (otherFolders === "pending") return undefined;
   if (otherFolders === "failing") return { outcome: "unknown" };
-  return choosePoint(historyOf(ctx, candidatesFrom(keys)));
+  return choosePoint(databaseHistoryOf(ctx, candidatesFrom(keys)));
 }
 
 /** Returns what `backup/latest` means. The resource's backups must have been read. */
 export function latestBackup(ctx: Context): PointChoice {
-  const history = historyOf(ctx);
+  const history = databaseHistoryOf(ctx);
   const { now, own, lastBackup } = history;
   const points = history.points.filter(isBackup);
   // A database that is not lost continues its own timeline, whatever other clusters have done.
@@ -80,7 +80,10 @@ export function latestBackup(ctx: Context): PointChoice {
   const earlier = backupsOf(ctx)?.map(({ databaseKey }) => databaseKey).filter((key) =>
     key !== ownKeyOf(ctx)
   );
-  return choosePoint({ now, points: historyOf(ctx, candidatesFrom(earlier ?? [])).points.filter(isBackup) });
+  return choosePoint({
+    now,
+    points: databaseHistoryOf(ctx, candidatesFrom(earlier ?? [])).points.filter(isBackup),
+  });
 }
 
 /** Returns the key of the resource's database, or else those of the lost ones that it awaits, last backup first. */
@@ -99,7 +102,10 @@ function candidatesFrom(keys: readonly string[]): Candidates {
 }
 
 /** Returns all that is known about the candidates, and about the databases that were restored into the resource. */
-export function historyOf(ctx: Context, candidates: Candidates = candidatesFrom(keysOf(ctx))): History {
+export function databaseHistoryOf(
+  ctx: Context,
+  candidates: Candidates = candidatesFrom(keysOf(ctx)),
+): DatabaseHistory {
   const { main, alternatives } = candidates;
   const now = ctx.view.wallNow;
   if (main === undefined) return { now, points: [], ...unseenClusters(ctx) };
@@ -131,7 +137,7 @@ function withoutTimeline<T extends Evidence>(evidence: T): T {
 }
 
 /** Returns the clusters whose backups are out of sight. Without a bucket, every previous cluster is missing. */
-function unseenClusters({ view }: Context): Pick<History, "unlistableFolders" | "missingClusters"> {
+function unseenClusters({ view }: Context): Pick<DatabaseHistory, "unlistableFolders" | "missingClusters"> {
   const { backups, class: { recovery } } = view;
   const missing = backups === undefined ? recovery?.previousClusters : backups.missingClusters;
   return { unlistableFolders: backups?.unlistableFolders ?? [], missingClusters: missing ?? [] };
@@ -197,7 +203,7 @@ export function timelineId(ctx: Context): string {
   return `${ownKeyOf(ctx)}/${ownTimeline(ctx).start}`;
 }
 
-function rememberedBackup(ctx: Context): History["lastBackup"] {
+function rememberedBackup(ctx: Context): DatabaseHistory["lastBackup"] {
   const { lastBackup } = ctx.object.status?.internal ?? {};
   if (lastBackup?.timeline !== timelineId(ctx)) return undefined;
   return { name: lastBackup.name, time: Date.parse(lastBackup.time) };

@@ -16,15 +16,15 @@ import {
 } from "../../backups/timeline.ts";
 import type { Database } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
-import { type History, isBackup, isOn } from "../model/point_choice.ts";
+import { type DatabaseHistory, isBackup, isOn } from "../model/point_choice.ts";
 import { ownKeyOf, whyUnwanted } from "./backups.ts";
-import { historyOf, timelineId } from "./recovery_point.ts";
+import { databaseHistoryOf, timelineId } from "./recovery_point.ts";
 
 type Tagged = Pick<Database, "id" | "tags">;
 
 /** Returns the tag of the timeline that starts when `lost` is recovered from the point with this name. */
 export function recoveryTimeline(ctx: Context, lost: Tagged, name: string): string {
-  const history = historyOf(ctx, { main: databaseKeyOf(firstIdOf(lost)), alternatives: [] });
+  const history = databaseHistoryOf(ctx, { main: databaseKeyOf(firstIdOf(lost)), alternatives: [] });
   const known = history.points.filter(({ timeline }) => timeline !== undefined);
   const previous = timelineOf(lost);
   // Other data, such as a copy, has no place in the history. It branches off at the lost database's end.
@@ -39,7 +39,7 @@ export function recoveryTimeline(ctx: Context, lost: Tagged, name: string): stri
 
 /** Returns the tag of the timeline that starts when this cluster takes a database over from a previous one. */
 export function takeoverTimeline(ctx: Context, database: Tagged): string {
-  const history = historyOf(ctx, { main: databaseKeyOf(firstIdOf(database)), alternatives: [] });
+  const history = databaseHistoryOf(ctx, { main: databaseKeyOf(firstIdOf(database)), alternatives: [] });
   const { points, unlisted = [] } = history;
   const previous = timelineOf(database);
   const start = nextStart(history, previous);
@@ -50,7 +50,7 @@ export function takeoverTimeline(ctx: Context, database: Tagged): string {
 }
 
 /** Even if the clocks differ, a timeline starts after every known one, and after the points that exist. */
-function nextStart({ now, own, points, unlisted = [] }: History, previous: Timeline): number {
+function nextStart({ now, own, points, unlisted = [] }: DatabaseHistory, previous: Timeline): number {
   const latest = latestTimeline([previous, own, ...[...points, ...unlisted].map(({ timeline }) => timeline)]);
   const times = points.map(({ time }) => time).filter((time) => time <= now + CLOCK_SKEW_MS);
   return Math.ceil(Math.max(now, latest.start + 1, ...times));
@@ -61,7 +61,7 @@ export function lastBackupStatus(ctx: Context): InternalStatus["lastBackup"] {
   if (ownKeyOf(ctx) === undefined || whyUnwanted(ctx.object) !== undefined) return undefined;
   const stored = ctx.object.status?.internal?.lastBackup;
   if (ctx.view.backups?.series === undefined) return stored;
-  const history = historyOf(ctx);
+  const history = databaseHistoryOf(ctx);
   const { own, lastBackup, points, now } = history;
   const last = points.find((each) => isBackup(each) && isOn(own!, each));
   const isLater = lastBackup !== undefined && lastBackup.time <= now &&

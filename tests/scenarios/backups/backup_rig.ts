@@ -4,7 +4,7 @@
  * @module
  */
 import { recordedFirstId } from "../../../src/api/provider_id.ts";
-import { History } from "../../../src/actor/history/history.ts";
+import { ActorHistory } from "../../../src/actor/history/history.ts";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
 import { parseDuration } from "../../../src/api/duration.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
@@ -49,7 +49,7 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
   configure({});
   setKeys("first");
   const createProvider = () => transfers.wrap(world.provider());
-  const history = new History(world.clock);
+  const history = new ActorHistory(world.clock);
   const deps = {
     history,
     jobs,

@@ -12,7 +12,7 @@ import { messageOf } from "../../../src/util/text.ts";
 import { resourceChanges } from "../../../src/actor/history/changes.ts";
 import { buildResource } from "../../support/builders.ts";
 import { logFirstError } from "../../../src/actor/history/failure.ts";
-import { History, MAX_GONE, MAX_STEPS } from "../../../src/actor/history/history.ts";
+import { ActorHistory, MAX_GONE, MAX_STEPS } from "../../../src/actor/history/history.ts";
 import type { HistoryEntry } from "../../../src/actor/history/types.ts";
 import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
@@ -25,9 +25,9 @@ import { twoServers } from "../../support/transfers/two_servers.ts";
 function withHistory(
   world: World,
   deps: Parameters<World["start"]>[0] = {},
-  options: ConstructorParameters<typeof History>[1] = {},
+  options: ConstructorParameters<typeof ActorHistory>[1] = {},
 ) {
-  const history = new History(world.clock, options);
+  const history = new ActorHistory(world.clock, options);
   const process = world.start({ history, ...deps });
   const of = (name: string) => {
     const log = history.of(world.get(name)?.metadata.uid ?? "");
@@ -298,7 +298,7 @@ Deno.test("recording errors are counted, logged once and do not affect the actor
 
 Deno.test("a Kubernetes request succeeds even if recording it fails", async () => {
   let failures = 0;
-  const history = new History(new ManualClock(), { onFailure: () => failures++ });
+  const history = new ActorHistory(new ManualClock(), { onFailure: () => failures++ });
   const ctx = { object: { metadata: {} } } as never;
   const { recorder } = history.begin("observe", ctx, new AbortController().signal);
   recorder.calls.push = () => {
@@ -323,7 +323,7 @@ Deno.test("messageOf returns a string for any thrown value", () => {
 Deno.test("history redacts a password that appears in a provider error", () =>
   inWorld({ passwords: "always" }, async (world) => {
     const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
-    const history = new History(world.clock);
+    const history = new ActorHistory(world.clock);
     const sent = new Set<string>();
     world.start({
       history,

@@ -9,10 +9,10 @@ import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
 import {
   commitsInBucket,
   type EndedTransfer,
-  type HistoryEntry,
   isScheduled,
   type OpenTransfer,
   type ScheduledKind,
+  type TransferHistoryEntry,
 } from "../../../api/transfer.ts";
 import { TRANSFER_LIMITS } from "../../../api/transfer_schema.ts";
 import { decidingDatabaseOf, ProviderError } from "../../../providers/provider.ts";
@@ -140,7 +140,7 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
   const current = run.stores.context();
   const restorePoints = restorePointsStatus(current);
   await writeTransfer(run, ended, {
-    transferHistory: [historyEntry(run, ended), ...earlier].slice(0, TRANSFER_LIMITS.history),
+    transferHistory: [transferHistoryEntry(run, ended), ...earlier].slice(0, TRANSFER_LIMITS.history),
     restorePoints,
     lastBackupAt: lastBackupIn(current, { ...current.object.status, restorePoints }),
     ...(ended.kind === "Backup" && next === "Complete" && { internal: { backupFailure: undefined } }),
@@ -148,7 +148,7 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
   emitResult(run, ended);
 }
 
-function historyEntry({ ctx }: OperationRun, ended: EndedTransfer): HistoryEntry {
+function transferHistoryEntry({ ctx }: OperationRun, ended: EndedTransfer): TransferHistoryEntry {
   const { attempt: _attempt, sourceBytes: _bytes, ...entry } = ended;
   const { uid: _uid, className: _class, ...source } = ended.source;
   const hasSwapped = ended.phase === "Complete" && (ended.kind === "Restore" || ended.kind === "Undo");

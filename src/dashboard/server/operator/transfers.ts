@@ -7,11 +7,11 @@
 import { BACKUP_PREFIX } from "../../../api/backups.ts";
 import { keyText } from "../../../api/schema.ts";
 import {
-  type HistoryEntry,
   isBackup,
   isOpen,
   isScheduled,
   type OpenTransfer,
+  type TransferHistoryEntry,
 } from "../../../api/transfer.ts";
 import { filled } from "../../../resource/conditions/transfer.ts";
 import type { Context } from "../../../resource/context.ts";
@@ -21,7 +21,7 @@ import type { TransferState } from "../../../statechart/transfer/machine.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { TransferEnd, TransferView } from "../../model/responses.ts";
 
-type Transfer = OpenTransfer | HistoryEntry;
+type Transfer = OpenTransfer | TransferHistoryEntry;
 
 const STATE_OF: Record<Transfer["phase"], TransferState> = {
   Queued: "queued",

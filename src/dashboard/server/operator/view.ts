@@ -6,7 +6,7 @@
 import { isCopyOf } from "../../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../../api/schema.ts";
 import type { Clock } from "../../../util/clock.ts";
-import type { History } from "../../../actor/history/history.ts";
+import type { ActorHistory } from "../../../actor/history/history.ts";
 import type { Operator } from "../../../controller/manager.ts";
 import type { ProviderAccount } from "../../../account/account.ts";
 import { classConditions } from "../../../controller/classes/status.ts";
@@ -22,7 +22,7 @@ import { activityOf, databaseRow, fleetRows, keptRows, sourceOf, toRow, wallTime
 /** Options for {@linkcode fleetView}. */
 export interface FleetViewOptions {
   readonly operator: Operator;
-  readonly history: History;
+  readonly history: ActorHistory;
   readonly clock: Clock;
   readonly phase: () => Phase;
 }
@@ -96,7 +96,7 @@ function phaseOf(phase: Phase, operator: Operator): OperatorSummary["phase"] {
 function accountOf(
   providerAccount: ProviderAccount,
   { classes }: Operator,
-  history: History,
+  history: ActorHistory,
   clock: Clock,
 ): AccountSummary | undefined {
   const { limiter: scheduler, client: gateway, identity: account, poller: observer, name } = providerAccount;

@@ -5,7 +5,7 @@
  */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { fleetView } from "../../../../src/dashboard/server/operator/view.ts";
-import { History } from "../../../../src/actor/history/history.ts";
+import { ActorHistory } from "../../../../src/actor/history/history.ts";
 import { databaseOf, fleet, POLL_INTERVAL, withOrders } from "../../../support/fleet.ts";
 import { serveView } from "../../../support/operator_server.ts";
 import { inWorld, type World } from "../../../support/world.ts";
@@ -25,7 +25,7 @@ interface ApiFixture {
 
 function withApi(work: (s: ApiFixture) => Promise<void>): Promise<void> {
   return inWorld({}, async (world) => {
-    const history = new History(world.clock);
+    const history = new ActorHistory(world.clock);
     const { operator } = world.start({ history, hibernateAfterMs: 24 * 3_600_000 });
     // The view uses virtual time, while the server's timeouts use real time.
     const view = fleetView({ operator, history, clock: world.clock, phase: () => "working" });

@@ -10,7 +10,7 @@ import {
 } from "../../../../src/backups/timeline.ts";
 import {
   choosePoint,
-  type History,
+  type DatabaseHistory,
   type Point,
   type PointChoice,
   type UnlistedEvidence,
@@ -47,7 +47,7 @@ const misdated = point("a20", FIRST, { dataTime: FUTURE });
 const unreadable = point("b30", undefined, { flaw: "unreadable" });
 
 /** Unless a row has `points`, the only one is `a10`. Without `own`, the resource is new. */
-const TABLE: [situation: string, history: Partial<History>, outcome: string][] = [
+const TABLE: [situation: string, history: Partial<DatabaseHistory>, outcome: string][] = [
   ["a folder cannot be listed", { own: FIRST, unlistableFolders: ["x"] }, "x unlistable, else a10"],
 
   ["a listed cluster has no folder", { missingClusters: ["x"] }, "x noFolder, else a10"],
