@@ -53,7 +53,7 @@ const database = z.object({
   isRecreated: z.boolean().optional(),
 });
 
-/** See `LoadObstacle`. */
+/** See `LoadBlocker`. */
 const obstacle = z.object({ message: z.string().max(1_024), needsAdministrator: z.boolean() }).optional();
 
 /** See `Prepared.prerequisites`. */

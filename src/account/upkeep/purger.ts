@@ -79,13 +79,13 @@ interface Purge {
   /** When the purge was last seen to be due. */
   seenDueAt: number;
   /** Why the last attempt did not purge the database. */
-  obstacle?: string;
+  blocker?: string;
   /** The resource that depended on the database in the last attempt, as `namespace/name`. */
   dependent?: string | undefined;
 }
 
 /** The reasons to keep a due database that get a Warning with a fixed text. */
-const OBSTACLES: Partial<Record<KeepReason, string>> = {
+const BLOCKERS: Partial<Record<KeepReason, string>> = {
   clone: "It is a clone of a deleted database. Adopt it or, if nobody needs it, drop it by hand.",
   retained: "It is tagged as retained. Adopt it to unlock it.",
   returned: "A recovery has replaced it, and it has the only copy of the writes since its last backup.",
@@ -122,15 +122,15 @@ export class Purger {
     const checkAt = now + lock.remainingSeconds * 1_000;
     if (known?.purgeAt === lock.purgeAt) {
       // The server's clock can jump. A purge that was already tried keeps its retry time.
-      if (known.obstacle !== undefined || checkAt > known.checkAt - 1_000) return;
+      if (known.blocker !== undefined || checkAt > known.checkAt - 1_000) return;
       known.checkAt = checkAt;
     } else this.#purges.set(id, { purgeAt: lock.purgeAt, firstSeenAt: now, checkAt, seenDueAt: LONG_AGO });
     this.#trigger.request();
   }
 
   /** Returns why a database whose purge is due has not been purged, if that is known. */
-  obstacle(id: string): string | undefined {
-    return this.#purges.get(id)?.obstacle;
+  blocker(id: string): string | undefined {
+    return this.#purges.get(id)?.blocker;
   }
 
   /** Purges databases as they become due, until the signal aborts. */
@@ -162,21 +162,21 @@ export class Purger {
 
   async #attempt(id: string, purge: Purge, running: AbortSignal): Promise<void> {
     const { clock, log, account, resources } = this.#o;
-    const obstacle = await this.#purge(id, purge, running).catch((error: unknown) =>
+    const blocker = await this.#purge(id, purge, running).catch((error: unknown) =>
       error instanceof ProviderError && error.errorClass === "absent" ? undefined : messageOf(error)
     );
     if (purge.checkAt <= clock.monotonic()) purge.checkAt = clock.monotonic() + account.periodMs;
-    if (obstacle === undefined || obstacle === purge.obstacle || running.aborted) return;
-    purge.obstacle = obstacle;
+    if (blocker === undefined || blocker === purge.blocker || running.aborted) return;
+    purge.blocker = blocker;
     log.log("warn", "Cannot purge a deleted database", {
       code: "PurgeBlocked",
       providerId: id,
-      error: obstacle,
+      error: blocker,
     });
-    resources.warn("PurgeBlocked", `Database ${quote(id)} is due to be purged, but is kept. ${obstacle}`);
+    resources.warn("PurgeBlocked", `Database ${quote(id)} is due to be purged, but is kept. ${blocker}`);
   }
 
-  /** Purges a database if it is due. Returns the obstacle, if there is one. */
+  /** Purges a database if it is due. Returns the blocker, if there is one. */
   async #purge(id: string, purge: Purge, signal: AbortSignal): Promise<string | undefined> {
     const { client, clock, account } = this.#o;
     const { value: database } = await client.get(id, "poll", { signal });
@@ -189,7 +189,7 @@ export class Purger {
     }
     const data = { database, hasReturned: hasReturned(account.inventory, database, this.#o.scope) };
     const { keep } = keptUntil(data);
-    if (keep !== undefined && keep !== "imported") return OBSTACLES[keep];
+    if (keep !== undefined && keep !== "imported") return BLOCKERS[keep];
 
     // The data of a database in the state Deleting is already lost, so only its logins and record remain.
     if (database.state === "Deleting") {
@@ -207,7 +207,7 @@ export class Purger {
     // resources are checked just before each change.
     const successor = await this.#readSuccessor(database, signal);
     const expiry = keptUntil({ ...data, successor });
-    if (expiry.keep !== undefined) return OBSTACLES[expiry.keep];
+    if (expiry.keep !== undefined) return BLOCKERS[expiry.keep];
     const how = this.#ifUnused(database, purge, signal, successor);
     await this.#endBackups(database, how);
     await this.#dropLeftBehind(database, how);
@@ -311,7 +311,7 @@ export class Purger {
     if (awaitsAdministrator(database)) return undefined;
     const successor = await this.#readSuccessor(database, signal);
     const { keep } = keptUntil({ database, successor });
-    if (keep !== "imported") return keep && OBSTACLES[keep];
+    if (keep !== "imported") return keep && BLOCKERS[keep];
     const reported = { [TAG.dropReported]: tags[TAG.uid] ?? "" };
     await client.postponePurge(id, 0, this.#ifUnused(database, purge, signal, successor), reported);
     const note =

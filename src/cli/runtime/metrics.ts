@@ -88,7 +88,7 @@ function readAccount(
     blockedByBreaker: breaker.blocked,
     orphans: orphans.orphans.length,
     recoverable: kept.filter((each) => each.state === "Locked" && !isLeftBehind(each)).length,
-    blockedPurges: kept.filter(({ id }) => purger.obstacle(id) !== undefined).length,
+    blockedPurges: kept.filter(({ id }) => purger.blocker(id) !== undefined).length,
     retained: kept.filter(({ lock }) => lock === undefined).length,
     usage: readUsage(account),
     backups: account.backups.settings,

@@ -252,8 +252,8 @@ function stateOf({ spec, status: job = {} }: V1Job, pod: V1Pod | undefined): Job
 }
 
 function progressOf(pod: V1Pod): JobState {
-  const obstacle = obstacleOf(pod);
-  if (obstacle !== undefined) return blocked(obstacle);
+  const blocker = blockerOf(pod);
+  if (blocker !== undefined) return blocked(blocker);
   const { state: { running, terminated, waiting } = {}, started } = containerOf(pod, PROGRAM) ?? {};
   const step = describe(waiting ?? containerOf(pod, STREAMER)?.state?.waiting);
   if (step !== undefined) return { phase: "Pending", message: step };
@@ -265,7 +265,7 @@ function blocked(message: string): JobState {
   return { phase: "Pending", message, isBlocked: true };
 }
 
-function obstacleOf({ status }: V1Pod): string | undefined {
+function blockerOf({ status }: V1Pod): string | undefined {
   const unscheduled = status?.conditions?.find(({ type, status }) =>
     type === "PodScheduled" && status === "False"
   );

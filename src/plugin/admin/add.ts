@@ -48,9 +48,9 @@ export async function addServer(invocation: Invocation): Promise<void> {
     written,
     (status) => !isSilent(status, address) || clock.monotonic() >= giveUpAt,
   );
-  const obstacle = obstacleIn(status, address);
-  if (obstacle !== undefined) {
-    print(sentence(obstacle));
+  const blocker = blockerIn(status, address);
+  if (blocker !== undefined) {
+    print(sentence(blocker));
     await revert(invocation, stored, written);
     throw new Error(
       `${address} does not work, so the Secret is as it was before. Fix the cause, and repeat the command.`,
@@ -78,7 +78,7 @@ function withOptionsOf(listed: string, url: string): string {
 }
 
 /** Returns why the server must not stay. One that was never read holds up creates, and a clone disables its original. */
-function obstacleIn({ servers = [], conditions }: ClassStatus, address: string): string | undefined {
+function blockerIn({ servers = [], conditions }: ClassStatus, address: string): string | undefined {
   const ready = conditions?.find(({ type }) => type === "Ready");
   const server = servers.find((each) => each.address === address);
   if (server === undefined || ready?.reason === "CredentialsMissing") {

@@ -71,7 +71,7 @@ export function referenceTo({ kind, metadata }: Workload): string {
 }
 
 /** Says why a rollout would not replace all pods of a workload. Returns `undefined` if it would. */
-export function rolloutObstacle({ spec: { paused, updateStrategy } }: Workload): string | undefined {
+export function rolloutBlocker({ spec: { paused, updateStrategy } }: Workload): string | undefined {
   if (paused) return "it is paused";
   if (updateStrategy?.type === "OnDelete") return "its update strategy is OnDelete";
   return updateStrategy?.rollingUpdate?.partition ? "its update strategy has a partition" : undefined;

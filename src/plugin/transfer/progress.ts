@@ -20,13 +20,13 @@ export function progressOf(database: ExternalDatabase): Step {
   if (!isOpen(transfer)) return { phase: "Starting", detail };
   switch (transfer.phase) {
     case "Queued":
-      return { phase: "Queued", isBrief: true, detail: obstacleOf(database) };
+      return { phase: "Queued", isBrief: true, detail: blockerOf(database) };
     case "Preparing":
     case "Starting":
     case "Stopping":
       return { phase: "Starting", detail };
     case "Filling":
-      return { ...filling(transfer), detail: obstacleOf(database) };
+      return { ...filling(transfer), detail: blockerOf(database) };
     case "Committing":
       return { phase: "Finishing", detail };
     default:
@@ -56,10 +56,10 @@ function detailOf(database: ExternalDatabase): string | undefined {
   if (synced !== undefined && PROGRESS_REASONS.includes(synced.reason)) return synced.message;
   const scheduled = database.status?.internal?.scheduledTransfer;
   const work = scheduled?.kind === "Trial" ? "the trial of a backup" : "a scheduled backup";
-  return obstacleOf(database) ?? (scheduled && `Waiting for ${work} to end.`);
+  return blockerOf(database) ?? (scheduled && `Waiting for ${work} to end.`);
 }
 
-function obstacleOf(database: ExternalDatabase): string | undefined {
+function blockerOf(database: ExternalDatabase): string | undefined {
   const synced = currentCondition(database, "Synced");
   return synced?.status === "Unknown" ? synced.message : outageOf(database);
 }

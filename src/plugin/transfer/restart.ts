@@ -13,7 +13,7 @@ import { KubectlFailed } from "../cluster/kubectl.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
 import {
   referenceTo,
-  rolloutObstacle,
+  rolloutBlocker,
   type VisibleWorkloads,
   type Workload,
   WORKLOAD_RESOURCES,
@@ -116,8 +116,8 @@ async function tryRestart(
   options: { dryRun: boolean },
 ): Promise<string | undefined> {
   const reference = referenceTo(workload);
-  const obstacle = rolloutObstacle(workload);
-  if (obstacle !== undefined) return `A rollout would not restart ${reference}, because ${obstacle}.`;
+  const blocker = rolloutBlocker(workload);
+  if (blocker !== undefined) return `A rollout would not restart ${reference}, because ${blocker}.`;
   try {
     await kubectl.restart(reference, new Date(clock.now()).toISOString(), options);
     return undefined;
@@ -128,14 +128,14 @@ async function tryRestart(
 }
 
 function restartCommand(invocation: Invocation, workloads: readonly Workload[]): string | undefined {
-  const references = workloads.filter((each) => rolloutObstacle(each) === undefined).map(referenceTo);
+  const references = workloads.filter((each) => rolloutBlocker(each) === undefined).map(referenceTo);
   if (references.length === 0) return undefined;
   return kubectlCommand(invocation, `rollout restart ${references.join(" ")} ${OWN_FIELD_MANAGER}`);
 }
 
 function manualRestarts(workloads: readonly Workload[]): string[] {
   return workloads.flatMap((workload) => {
-    const obstacle = rolloutObstacle(workload);
-    return obstacle === undefined ? [] : `Delete the pods of ${referenceTo(workload)}, because ${obstacle}.`;
+    const blocker = rolloutBlocker(workload);
+    return blocker === undefined ? [] : `Delete the pods of ${referenceTo(workload)}, because ${blocker}.`;
   });
 }

@@ -137,7 +137,7 @@ export const WAS_EMPTY = "empty";
 export const UNANALYZED = "unanalyzed";
 
 /** What is known to stop the load of a complete dump. */
-export interface LoadObstacle {
+export interface LoadBlocker {
   /** The cause and the fix. */
   readonly message: string;
   /** Whether the operator can never load it. Otherwise, a change to the class or the server can cure it. */
@@ -162,7 +162,7 @@ export interface Prepared extends Differences {
   /** Only for a backup: the JSON value to keep beside its dump. It holds no password and no verifier. */
   readonly description?: unknown;
   /** Only for a backup. */
-  readonly obstacle?: LoadObstacle | undefined;
+  readonly obstacle?: LoadBlocker | undefined;
   /** Only for a backup: a checksum of what its load needs from the class, which only a trial can check. */
   readonly prerequisites?: string | undefined;
   /** Only for a backup: whether its load needs {@linkcode TransferRef.allowOwnerChange}. */
@@ -220,7 +220,7 @@ export interface Target<Described = unknown, Opened = Described> {
   size(options: CallOptions): Promise<number>;
   /**
    * The point of no return: one transaction makes the target's data the live data. Succeeds if that has happened.
-   * Fails as `rejected` if the attempt was aborted or may have lost data. Fails as `busy`, naming the obstacle and
+   * Fails as `rejected` if the attempt was aborted or may have lost data. Fails as `busy`, naming the blocker and
    * without ending any session, while a session or a prepared transaction is in the way.
    *
    * @param windowSeconds How long the data that was live is kept. Without it, that data is never purged.

@@ -12,7 +12,7 @@ import { diskFullWaitEndsAt } from "../queries/backup_due.ts";
 import { lastBackupAt } from "../queries/backup_times.ts";
 import { type BackupFacts, backupFacts, whyUnwanted } from "../queries/backups.ts";
 import { backupOverdueAt } from "../queries/schedule.ts";
-import { blockedJob, loadObstacle } from "./backup_obstacles.ts";
+import { blockedJob, loadBlocker } from "./backup_blockers.ts";
 import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
 
 /** Returns `BackedUp`, if the class has backups or the database has had them. */
@@ -50,8 +50,8 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
     const cause = "A backup needs an available database, and a turn on its server. See the other conditions.";
     return no("BackupOverdue", `${last(newest)} ${cause}`);
   }
-  const obstacle = loadObstacle(ctx, facts);
-  if (obstacle !== undefined) return obstacle;
+  const blocker = loadBlocker(ctx, facts);
+  if (blocker !== undefined) return blocker;
   if (!hasData(newest)) return yes(newest, emptiness(facts));
   return trialProblem(ctx, facts, backups.settings) ?? yes(newest, proof(facts, backups.settings));
 }

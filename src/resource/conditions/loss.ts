@@ -36,7 +36,7 @@ export function backupsExist(ctx: Context): ConditionValue | undefined {
   }
   const fix = lostBackups(ctx).length > 0
     ? recoveryAdvice(ctx, ADD_SERVER_FIRST)
-    : [skippedBackups(ctx), backupObstacle(ctx, lost)].filter(Boolean).join(" ");
+    : [skippedBackups(ctx), backupBlocker(ctx, lost)].filter(Boolean).join(" ");
   const cause =
     `A database with this namespace and name has backups, but is on none of the class's servers. ${fix}`;
   return no("AwaitingRecovery", causeThen(cause, otherClusters(lost), freshStartAdvice(ctx)));
@@ -83,7 +83,7 @@ export function awaitingBucket(ctx: Context): ConditionValue {
 }
 
 /** Says why the resource may not read the backups of these databases, and who can change that. */
-export function backupObstacle(ctx: Context, lost: readonly LostDatabase[]): string {
+export function backupBlocker(ctx: Context, lost: readonly LostDatabase[]): string {
   const listed = lost.filter(({ isForeign }) => !isForeign);
   if (listed.length === 0) {
     return "The backups are from another cluster. Only if this cluster replaces a cluster that is gone for good, " +

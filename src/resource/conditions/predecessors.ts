@@ -11,11 +11,11 @@ import { type Database, serverOf } from "../../providers/provider.ts";
 import { quote, quoteAll } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import {
+  type Blocker,
   expectedPredecessors,
   isSkipped,
-  type Obstacle,
   specMismatch,
-  undeleteObstacle,
+  undeleteBlocker,
 } from "../model/choice.ts";
 import { isReleased } from "../model/database.ts";
 import { belongsTo, sharedSecret } from "../model/predecessors.ts";
@@ -30,18 +30,18 @@ import { causeThen } from "./provider_failure.ts";
 /** Returns the condition to report if a predecessor prevents a new resource from getting a database. */
 export function databaseExists(ctx: Context): ConditionValue | undefined {
   const choice = choiceOf(ctx);
-  if (choice?.outcome === "blocked") return blocked(ctx, choice.predecessor, choice.obstacle);
+  if (choice?.outcome === "blocked") return blocked(ctx, choice.predecessor, choice.blocker);
   if (choice?.outcome !== "ambiguous") return undefined;
   const ids = quoteAll(choice.matches.map(({ id }) => id));
   const cause = `Several databases have this namespace and name: ${ids}. Select one with spec.providerId.`;
   return waitsFor(ctx, choice.matches[0]!, cause);
 }
 
-function blocked(ctx: Context, predecessor: Predecessor, obstacle: Obstacle): ConditionValue {
+function blocked(ctx: Context, predecessor: Predecessor, blocker: Blocker): ConditionValue {
   const { object } = ctx;
   const { id, database, className, error = "", recovery = {} } = predecessor;
   const because = (clause: string) => waitsFor(ctx, predecessor, `Database ${quote(id)} ${clause}`);
-  switch (obstacle) {
+  switch (blocker) {
     case "unreadable":
       return because(`has this namespace and name, but cannot be read. ${error}`);
     case "secretInUse":
@@ -82,7 +82,7 @@ function waitsFor(ctx: Context, predecessor: Predecessor, cause: string): Condit
 
 /** Returns why the locked database that a resource records is not undeleted, as a clause for a message. */
 export function whyNotUndeleted(ctx: Context, database: Database): string | undefined {
-  switch (undeleteObstacle(database, situationOf(ctx))) {
+  switch (undeleteBlocker(database, situationOf(ctx))) {
     case undefined:
       return undefined;
     case "moved":

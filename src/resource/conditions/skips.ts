@@ -17,7 +17,7 @@ import { presentDatabase } from "../queries/observation.ts";
 import { newestDataOf } from "../queries/recovery_point.ts";
 import { lateLostDatabases, latePredecessors } from "../queries/skips.ts";
 import { type ConditionValue, no, storedCondition } from "./condition.ts";
-import { backupObstacle, otherClusters } from "./loss.ts";
+import { backupBlocker, otherClusters } from "./loss.ts";
 import { causeThen } from "./provider_failure.ts";
 import { ADD_SERVER_FIRST, READING_BACKUPS, whyNoRecoveryPoint } from "./recovery_advice.ts";
 
@@ -52,7 +52,7 @@ function backupsFound(ctx: Context): ConditionValue | undefined {
   if (late.length === 0) return undefined;
   const cause =
     "Another database with this namespace and name has backups, but is on none of the class's servers.";
-  const advice = lostBackupAdvice(ctx, late) ?? backupObstacle(ctx, late);
+  const advice = lostBackupAdvice(ctx, late) ?? backupBlocker(ctx, late);
   const sentences = [cause, forkWarning(ctx, late), advice, otherClusters(late)];
   return undecided(sentences.filter(Boolean).join(" "), late);
 }

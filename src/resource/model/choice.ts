@@ -68,8 +68,8 @@ export type Choice =
   }
   /** A person must select one of several databases with `spec.providerId`, or skip the others. */
   | { readonly outcome: "ambiguous"; readonly matches: readonly Predecessor[] }
-  /** A person must remove the obstacle, or skip the predecessor. */
-  | { readonly outcome: "blocked"; readonly predecessor: Predecessor; readonly obstacle: Obstacle }
+  /** A person must remove the blocker, or skip the predecessor. */
+  | { readonly outcome: "blocked"; readonly predecessor: Predecessor; readonly blocker: Blocker }
   /** A copy that the plugin made was applied again, but its data is gone. It is never filled with newer data. */
   | { readonly outcome: "copyGone" };
 
@@ -83,7 +83,7 @@ export function chooseDatabase(situation: Situation): Choice {
   const expected = expectedPredecessors(situation);
   const matches = matchesAmong(expected, situation);
   const match = soleMatch(matches, situation.tenant);
-  const database = match && obstacleOf(match, situation) === undefined ? match.database : undefined;
+  const database = match && blockerOf(match, situation) === undefined ? match.database : undefined;
   if (database !== undefined) {
     return hasProviderId ? { outcome: "undelete", database } : undeleteUnlessOutdated(database, situation);
   }
@@ -209,7 +209,7 @@ export function soleMatch(matches: readonly Predecessor[], tenant: Tenant): Pred
 }
 
 /** Why a predecessor is not undeleted. */
-export type Obstacle =
+export type Blocker =
   /** The provider's record of it is invalid. */
   | "unreadable"
   /** Another resource still has it, and wants the same Secret. */
@@ -227,12 +227,12 @@ export type Obstacle =
   /** The resource may want other data, so it gets this only with `spec.providerId`. */
   | "notRequested";
 
-function obstacleOf(predecessor: Predecessor, situation: Situation): Obstacle | undefined {
+function blockerOf(predecessor: Predecessor, situation: Situation): Blocker | undefined {
   const { object } = situation;
   const { database, hasResource, inAccount } = predecessor;
   if (database === undefined) return "unreadable";
-  const obstacle = undeleteObstacle(database, situation, predecessor.recovery ?? {});
-  if (obstacle !== undefined) return hasResource && !hasSameName(object, database) ? "secretInUse" : obstacle;
+  const blocker = undeleteBlocker(database, situation, predecessor.recovery ?? {});
+  if (blocker !== undefined) return hasResource && !hasSameName(object, database) ? "secretInUse" : blocker;
   return !inAccount || isRecreating(object) || mayWantFreshData(object, database)
     ? "notRequested"
     : undefined;
@@ -242,11 +242,11 @@ function obstacleOf(predecessor: Predecessor, situation: Situation): Obstacle | 
  * Returns why the database's tags, state or settings prevent this resource from undeleting it, if they do.
  * `recovery` is the `spec.recovery` of the database's class.
  */
-export function undeleteObstacle(
+export function undeleteBlocker(
   database: Database,
   { object, tenant, class: own }: Pick<Situation, "object" | "tenant" | "class">,
   recovery = own.recovery,
-): Obstacle | undefined {
+): Blocker | undefined {
   const { id, tags } = database;
   if (isLeftBehind(database)) return "moved";
   const isOfNamespace = TAG.uid in tags && tags[TAG.namespace] === tenant.namespace;
@@ -274,7 +274,7 @@ export function specMismatch(object: ExternalDatabase, database: Database): stri
 }
 
 function blockedBy(predecessor: Predecessor, situation: Situation): Choice {
-  return { outcome: "blocked", predecessor, obstacle: obstacleOf(predecessor, situation) ?? "notRequested" };
+  return { outcome: "blocked", predecessor, blocker: blockerOf(predecessor, situation) ?? "notRequested" };
 }
 
 /** Returns the predecessor to report: preferably one from this cluster, and one that nobody has skipped. */

@@ -30,7 +30,7 @@ export type MoveRequest = IntentOf<"Move" | "Recovery">;
 type Placed = Pick<Database, "id" | "version">;
 
 /** Returns why the resource cannot follow its database to another server, if it cannot. */
-export function moveObstacle({ object }: Context): string | undefined {
+export function moveBlocker({ object }: Context): string | undefined {
   const requested = requestedId(object);
   // An import's manifest needs the field, so the status notes where that now leads.
   if (requested === undefined || (requested === object.status?.providerId && isImportId(requested))) {

@@ -2,7 +2,7 @@
  * The basic facts about a resource's transfer. A *transfer* carries a database's data elsewhere, as in a copy, a
  * restore, a move or a backup. `api/transfer.ts` has its kinds and phases.
  *
- * - `transfer_obstacles.ts` decides whether it may start, and whether it may go on.
+ * - `transfer_blockers.ts` decides whether it may start, and whether it may go on.
  * - `transfer_steps.ts` decides when it takes its next step.
  * - `untracked_transfer.ts` finds it if the status has lost it.
  *

@@ -16,7 +16,7 @@ import { fromWallTime } from "./deadlines.ts";
 import { awaitedScheduledTurns } from "./schedule.ts";
 import { suspensionOf } from "./suspension.ts";
 import { transferOf } from "./transfer.ts";
-import { cancellationOf, interruptionOf } from "./transfer_obstacles.ts";
+import { cancellationOf, interruptionOf } from "./transfer_blockers.ts";
 import { untrackedTransfer } from "./untracked_transfer.ts";
 
 /** Returns whether a request or a transfer has work that comes before all else. */

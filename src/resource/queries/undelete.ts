@@ -6,7 +6,7 @@
  */
 import type { Database } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
-import { expectsDataOf, undeleteObstacle } from "../model/choice.ts";
+import { expectsDataOf, undeleteBlocker } from "../model/choice.ts";
 import { isManaged } from "../model/spec.ts";
 import { choiceOf, situationOf, tenantOf } from "./choice.ts";
 import { presentDatabase } from "./observation.ts";
@@ -26,7 +26,7 @@ export function undeleteTarget(ctx: Context): Database | undefined {
 /** Returns whether the resource can have the database back without an adoption. */
 export function canUndelete(ctx: Context, database: Database): boolean {
   const { object, view } = ctx;
-  if (!isManaged(object) || undeleteObstacle(database, situationOf(ctx)) !== undefined) return false;
+  if (!isManaged(object) || undeleteBlocker(database, situationOf(ctx)) !== undefined) return false;
   const candidate = { id: database.id, tags: database.tags, database, recovery: view.class.recovery };
   return object.status?.providerId !== undefined || expectsDataOf(object, candidate, tenantOf(ctx));
 }

@@ -14,7 +14,7 @@ import { currentRequestId, isUnanswered, openTransfer } from "../model/transfer.
 import { isGone } from "../view.ts";
 import { presentDatabase } from "./observation.ts";
 import { asSource } from "./transfer.ts";
-import { refusalOf } from "./transfer_obstacles.ts";
+import { refusalOf } from "./transfer_blockers.ts";
 
 type RecordedRequest = NonNullable<TransferRecord["last"]>;
 

@@ -9,7 +9,7 @@ import type { Context } from "../../resource/context.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
 import { openTransfer, requestOf } from "../../resource/model/transfer.ts";
 import { nextScheduled } from "../../resource/queries/schedule.ts";
-import { interruptionOf, refusalOf } from "../../resource/queries/transfer_obstacles.ts";
+import { interruptionOf, refusalOf } from "../../resource/queries/transfer_blockers.ts";
 import { mustWaitForTurn } from "../../resource/queries/transfer_steps.ts";
 import { untrackedTransfer } from "../../resource/queries/untracked_transfer.ts";
 import { NEVER } from "../../util/clock.ts";

@@ -42,7 +42,7 @@ import { awaitsDestination } from "../../resource/queries/move.ts";
 import { backupOverdueAt, nextScheduled } from "../../resource/queries/schedule.ts";
 import { transferSuspensionOf } from "../../resource/queries/suspension.ts";
 import { transferOf } from "../../resource/queries/transfer.ts";
-import { outageWaitEndsAt } from "../../resource/queries/transfer_obstacles.ts";
+import { outageWaitEndsAt } from "../../resource/queries/transfer_blockers.ts";
 import { nextAttemptAt } from "../../resource/queries/transfer_steps.ts";
 import type { Operation } from "../../resource/vocabulary.ts";
 import { NEVER, NOW } from "../../util/clock.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import type { LoadObstacle } from "../../../src/providers/capabilities/transfers.ts";
+import type { LoadBlocker } from "../../../src/providers/capabilities/transfers.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import type { Target, TransferProgram, TransferRef } from "../../../src/providers/provider.ts";
 import { CALL } from "../../support/provider_calls.ts";
@@ -25,7 +25,7 @@ export const STREAMER = {
 export interface Kept {
   readonly folder: string;
   readonly description: unknown;
-  readonly obstacle?: LoadObstacle | undefined;
+  readonly obstacle?: LoadBlocker | undefined;
 }
 
 /** Starts a program and its streamer. Returns the function that waits for both. */

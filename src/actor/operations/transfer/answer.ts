@@ -18,7 +18,7 @@ import { newestData } from "../../../resource/queries/recovery_point.ts";
 import { nextScheduled } from "../../../resource/queries/schedule.ts";
 import { serverView } from "../../../resource/queries/servers.ts";
 import { asSource } from "../../../resource/queries/transfer.ts";
-import { refusalOf } from "../../../resource/queries/transfer_obstacles.ts";
+import { refusalOf } from "../../../resource/queries/transfer_blockers.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
 import { classifyTransfer } from "../../../statechart/transfer/events.ts";
 import { sentence } from "../../../util/text.ts";

@@ -31,7 +31,7 @@ import { lastBackupIn } from "../../../resource/queries/backup_times.ts";
 import { restorePointsStatus } from "../../../resource/queries/restore_points.ts";
 import { FAILURE_FIELD } from "../../../resource/queries/schedule.ts";
 import { transferOf } from "../../../resource/queries/transfer.ts";
-import { interruptionOf } from "../../../resource/queries/transfer_obstacles.ts";
+import { interruptionOf } from "../../../resource/queries/transfer_blockers.ts";
 import { canCallProvider } from "../../../resource/queries/transfer_steps.ts";
 import { untrackedTransfer } from "../../../resource/queries/untracked_transfer.ts";
 import { isGone } from "../../../resource/view.ts";

@@ -37,7 +37,7 @@ export async function commitTransfer(run: OperationRun): Promise<void> {
   } catch (error) {
     const { failure, message } = failureOf(run, error);
     if (failure === "refused") return void await failAttempt(run, transfer, "failed", message);
-    // While applications are down, an outage gets no more patience than an obstacle.
+    // While applications are down, an outage gets no more patience than a blocker.
     const isBlocked = error instanceof ProviderError && error.errorClass === "busy";
     if (!isBlocked && !stopsWriters(transfer.kind)) throw error;
     return void await advance(run, transfer, { phase: "Committing", message });

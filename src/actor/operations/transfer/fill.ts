@@ -83,14 +83,14 @@ async function awaitStart(
   { message, isBlocked }: JobState,
 ): Promise<void> {
   if (Math.abs(run.env.clock.now() - phaseTime(transfer)) <= JOB_START_MS) {
-    // Nobody follows the steps of scheduled work, so its message is only ever an obstacle, which `BackedUp` reports.
+    // Nobody follows the steps of scheduled work, so its message is only ever a blocker, which `BackedUp` reports.
     const isShown = isBlocked || !isScheduled(transfer.kind);
     await advance(run, transfer, { phase: "Starting", message: isShown ? message : undefined });
     if (run.ctx.cache.invalid) await readUnlessLost(run);
     return;
   }
-  const obstacle = message ?? "no cause was reported";
-  const cause = `The Job did not start within ${formatDuration(JOB_START_MS)}: ${obstacle}`;
+  const blocker = message ?? "no cause was reported";
+  const cause = `The Job did not start within ${formatDuration(JOB_START_MS)}: ${blocker}`;
   await failAttempt(run, transfer, "failed", cause);
 }
 

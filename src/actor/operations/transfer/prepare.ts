@@ -12,7 +12,7 @@ import { incarnationOf } from "../../../resource/model/resource.ts";
 import { JOB_DEADLINE_MS, jobDeadlineMs, requestOf, stopsWriters } from "../../../resource/model/transfer.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { transferOf } from "../../../resource/queries/transfer.ts";
-import { interruptionOf } from "../../../resource/queries/transfer_obstacles.ts";
+import { interruptionOf } from "../../../resource/queries/transfer_blockers.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
 import { newPassword } from "../../../util/passwords.ts";
 import { contextFor, keyOf, type OperationRun } from "../../env.ts";

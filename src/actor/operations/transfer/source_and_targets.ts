@@ -10,7 +10,7 @@ import type { TransferIntent } from "../../../api/transfer_request.ts";
 import type { RecoveryPlan } from "../../../providers/provider.ts";
 import {
   destinationsOf,
-  moveObstacle,
+  moveBlocker,
   type MoveRequest,
   noDestination,
 } from "../../../resource/queries/move.ts";
@@ -107,8 +107,8 @@ async function findDestinations(run: OperationRun, request: MoveRequest): Promis
     throw new OperationError("rejected", "The database is missing. See the resource's conditions.");
   }
   const ctx = run.stores.context();
-  const obstacle = moveObstacle(ctx);
-  if (obstacle !== undefined) throw new OperationError("rejected", obstacle);
+  const blocker = moveBlocker(ctx);
+  if (blocker !== undefined) throw new OperationError("rejected", blocker);
   const [best, ...others] = destinationsOf(ctx, database, request).map(({ id }) => id);
   if (best === undefined) throw new OperationError("rejected", noDestination(ctx, database, request));
   return [best, ...others];

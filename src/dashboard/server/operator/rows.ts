@@ -189,7 +189,7 @@ export function keptRows({ name, kept, purger }: ProviderAccount): KeptRow[] {
     ...databaseRow(database),
     class: name,
     purgeAt: database.lock?.purgeAt,
-    purgeBlocked: purger.obstacle(database.id) ?? manualDrop(database),
+    purgeBlocked: purger.blocker(database.id) ?? manualDrop(database),
   }));
 }
 

@@ -117,7 +117,7 @@ function accountOf(
     servers: (state.servers ?? []).map(({ address, version, reachable, databases, problem, closed }) => (
       { address, version, reachable, databases, message: maskUrls(problem?.message ?? closed ?? "") }
     )),
-    blockedPurges: providerAccount.kept().filter(({ id }) => providerAccount.purger.obstacle(id)).length,
+    blockedPurges: providerAccount.kept().filter(({ id }) => providerAccount.purger.blocker(id)).length,
     identity: account.info?.account,
     queue: scheduler.queue,
     running: scheduler.running,

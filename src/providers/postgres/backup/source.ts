@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { LoadObstacle, LoadRequest } from "../../capabilities/transfers.ts";
+import type { LoadBlocker, LoadRequest } from "../../capabilities/transfers.ts";
 import type { Source, TransferRef } from "../../provider.ts";
 import { knownUsersIn } from "../../sql/logins.ts";
 import type { Description } from "../dump/description.ts";
@@ -25,7 +25,7 @@ import { parseDescription } from "./description.ts";
 export interface OpenedForBackup {
   readonly description: Blueprint;
   readonly connection: Connection;
-  readonly obstacle: LoadObstacle | undefined;
+  readonly obstacle: LoadBlocker | undefined;
 }
 
 /** Returns the source that reads the resource's own database, whoever else uses that. */
@@ -57,7 +57,7 @@ export function ownDatabase(
           .map((user) => grantRole(user, copyLoginName(found.key, owner)));
         const details = {
           description,
-          obstacle: await obstacleOf(step, description),
+          obstacle: await blockerOf(step, description),
           connection: await admit(step, found, owner, { ...login, forcing }, ...grants),
         };
         return { bytes: contents.bytes, details };
@@ -66,7 +66,7 @@ export function ownDatabase(
   };
 }
 
-async function obstacleOf(step: Step, description: Description): Promise<LoadObstacle | undefined> {
+async function blockerOf(step: Step, description: Description): Promise<LoadBlocker | undefined> {
   if (description.privileged.length > 0) {
     return { message: loadByHand(description), needsAdministrator: true };
   }

@@ -289,8 +289,8 @@ export async function switchOver(step: Step, transfer: TransferRef, address: str
     throw cannotMove(`Someone enabled the login ${enabled[0]} during the move. Move again.`);
   }
   // Sessions are checked first, because one that has ended has also reported its writes.
-  const obstacle = await openWrite(session, found, own, users);
-  if (obstacle !== undefined) throw new ProviderError("busy", printable(obstacle, 512), { code: "InUse" });
+  const blocker = await openWrite(session, found, own, users);
+  if (blocker !== undefined) throw new ProviderError("busy", printable(blocker, 512), { code: "InUse" });
   const { lockout, writes } = await inspectWriters(session, found, own);
   if (lockout !== undefined) throw cannotMove(lockout.message);
   if (writes !== move.writes) {
@@ -317,11 +317,11 @@ async function requireQuiet(
   own: string[],
   stopped?: string[],
 ): Promise<string> {
-  const obstacle = await openWrite(session, found, own, stopped);
+  const blocker = await openWrite(session, found, own, stopped);
   // The advice for a login also ends its sessions, whereas a client whose session alone is ended would reconnect.
   const { lockout, writes } = await inspectWriters(session, found, own);
   if (lockout !== undefined) throw cannotMove(lockout.message);
-  if (obstacle !== undefined) throw cannotMove(obstacle);
+  if (blocker !== undefined) throw cannotMove(blocker);
   return writes;
 }
 

@@ -46,8 +46,8 @@ export class PublicSchema {
     const grant = `GRANT ALL ON SCHEMA public TO ${identifier(owner)} WITH GRANT OPTION`;
     try {
       return await session.alongside(async (inner) => {
-        const obstacle = await inspect(inner);
-        if (obstacle !== undefined) return obstacle;
+        const blocker = await inspect(inner);
+        if (blocker !== undefined) return blocker;
         const [schema] = await inner.query<{ usable: boolean; grantor: string }>(SCHEMA, [owner]);
         if (schema === undefined) await inner.mutate(asRole(owner, "CREATE SCHEMA public"));
         else if (!schema.usable) await inner.mutate(asRole(schema.grantor, grant));

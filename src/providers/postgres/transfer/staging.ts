@@ -155,8 +155,8 @@ async function createEmpty(
   }
   await session.mutate(closeSibling(found, name));
   const inspect = (inner: Session) => server.template.inspect(inner, template);
-  const obstacle = await server.publicSchema.open(session, name, owner, template, inspect);
-  if (obstacle !== undefined) throw cannotRestore(obstacle);
+  const blocker = await server.publicSchema.open(session, name, owner, template, inspect);
+  if (blocker !== undefined) throw cannotRestore(blocker);
   return await visit(session, found, async (inner) => ({
     ...await contentsOf(inner),
     timeZone: await readTimeZone(inner),

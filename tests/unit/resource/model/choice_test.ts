@@ -7,9 +7,9 @@ import type { Backup } from "../../../../src/backups/manifest.ts";
 import type { SeriesContents } from "../../../../src/backups/series.ts";
 import type { Database } from "../../../../src/providers/provider.ts";
 import {
+  type Blocker,
   type Choice,
   chooseDatabase,
-  type Obstacle,
   type Situation,
 } from "../../../../src/resource/model/choice.ts";
 import type { LostDatabase } from "../../../../src/resource/model/lost_databases.ts";
@@ -75,7 +75,7 @@ const dismissed = (reason: "Skipped" | "Restored", tags = {}) =>
 
 type Given = Partial<Situation> & Parameters<typeof buildResource>[0];
 
-const ROWS: [what: string, given: Given, expected: Choice["outcome"] | `undelete ${string}` | Obstacle][] = [
+const ROWS: [what: string, given: Given, expected: Choice["outcome"] | `undelete ${string}` | Blocker][] = [
   ["a failing list", { databases: "failing" }, "awaitDatabases"],
   ["a failing list and its UID", { databases: "failing", meta: skipping(RESOURCE_UID) }, "create"],
   ["a failing list and another UID", { databases: "failing", meta: skipping("earlier") }, "awaitDatabases"],
@@ -174,7 +174,7 @@ const ROWS: [what: string, given: Given, expected: Choice["outcome"] | `undelete
 
 function summaryOf(choice: Choice): string {
   if (choice.outcome === "undelete") return `undelete ${choice.database.id}`;
-  return choice.outcome === "blocked" ? choice.obstacle : choice.outcome;
+  return choice.outcome === "blocked" ? choice.blocker : choice.outcome;
 }
 
 for (const [what, given, expected] of ROWS) {

@@ -20,7 +20,7 @@ export function blockedJob({ object }: Context): ConditionValue | undefined {
 }
 
 /** Reports what was known to stop the last backup's load when it was taken. A trial that has run since knows better. */
-export function loadObstacle(
+export function loadBlocker(
   { object }: Context,
   { newest, trialKind }: BackupFacts,
 ): ConditionValue | undefined {

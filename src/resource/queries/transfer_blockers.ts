@@ -3,7 +3,7 @@
  *
  * - A *request* is the annotation with which `kubectl edb` asks for a transfer. A *refusal* keeps it from starting.
  * - An *interruption* ends a transfer before its *commit*, which is the point of no return.
- * - An *obstacle* causes both. One example is a *suspension*: a problem, such as a pause, that stops reconciliation.
+ * - A *blocker* causes both. One example is a *suspension*: a problem, such as a pause, that stops reconciliation.
  *
  * A rule returns its message for the user, or `undefined` if it does not apply. The first rule that applies decides.
  *
@@ -43,7 +43,7 @@ import {
 import { isGone } from "../view.ts";
 import { whyNoBackups } from "./backups.ts";
 import { awaitsRecovery, isLostWithRecord } from "./loss.ts";
-import { destinationOutage, moveObstacle } from "./move.ts";
+import { destinationOutage, moveBlocker } from "./move.ts";
 import { serverProblem, serverView } from "./servers.ts";
 import { classLimit, suspensionOf, transferSuspensionOf } from "./suspension.ts";
 import { wantsCopy } from "./transfer.ts";
@@ -67,7 +67,7 @@ export function refusalOf(ctx: Context): string | undefined {
   }
   if (isReplay(object, request)) return "The request has already ended. To repeat it, run the command again.";
   if (hasExpired(ctx, request)) return expiryMessage(ctx, request.time);
-  return obstacleTo(ctx, request.kind, request.providerId) ?? bucketProblem(ctx, request);
+  return transferBlocker(ctx, request.kind, request.providerId) ?? bucketProblem(ctx, request);
 }
 
 /** A server that was restored to an earlier time has forgotten the request, and would accept it again. */
@@ -97,7 +97,7 @@ function bucketProblem({ view: { backups } }: Context, { kind }: TransferRequest
 }
 
 /**
- * Returns why a transfer must end before its commit, if it must. An obstacle cancels the transfer instead of
+ * Returns why a transfer must end before its commit, if it must. A blocker cancels the transfer instead of
  * postponing it, so that resuming a resource cannot replace its data by surprise.
  */
 export function interruptionOf(ctx: Context, transfer: OpenTransfer): Interruption | undefined {
@@ -116,7 +116,7 @@ export function cancellationOf(ctx: Context, transfer: OpenTransfer): string | u
   if (isTerminating(object)) return "The resource was deleted.";
   if (isScheduled(kind) && requestComesFirst(object, kind)) return "A request comes first.";
   if (isWithdrawn(object, transfer)) return "The request was withdrawn.";
-  return obstacleTo(ctx, kind, expectedIdOf(object, transfer));
+  return transferBlocker(ctx, kind, expectedIdOf(object, transfer));
 }
 
 /** Scheduled work gives way to every request, except that one backup gives way to another only a few times. */
@@ -140,7 +140,11 @@ function expectedIdOf(object: ExternalDatabase, { kind, source, target }: OpenTr
 }
 
 /** `expectedId` is the database that the transfer is meant for. A new resource that awaits a recovery has none. */
-function obstacleTo(ctx: Context, kind: TransferKind, expectedId: string | undefined): string | undefined {
+function transferBlocker(
+  ctx: Context,
+  kind: TransferKind,
+  expectedId: string | undefined,
+): string | undefined {
   const { object } = ctx;
   if (kind === "Recovery" && expectedId !== undefined && mayStillExist(ctx, expectedId)) return NOT_GONE;
   const suspension = transferSuspensionOf(ctx, kind);
@@ -151,7 +155,7 @@ function obstacleTo(ctx: Context, kind: TransferKind, expectedId: string | undef
   const createsFirstDatabase = kind === "Recovery" && expectedId === undefined;
   if (createsFirstDatabase) return classLimit(ctx)?.message;
   if (commitsInBucket(kind)) return whyNoBackups(ctx);
-  return kind === "Move" ? moveObstacle(ctx) : undefined;
+  return kind === "Move" ? moveBlocker(ctx) : undefined;
 }
 
 /** A database is lost only if its server has left the class, or responds without any trace of the database. */
