@@ -66,7 +66,7 @@ export function markLogin(name: string, key: string, n: number): string {
 }
 
 /** Disables a role and gives it a generated name, which frees its previous name. */
-export function retireRole(name: string, generated: string): string {
+export function disableAndRenameRole(name: string, generated: string): string {
   const role = `ROLE ${identifier(name)}`;
   return `${disableLogin(name)}; COMMENT ON ${role} IS NULL; ALTER ${role} RENAME TO ` +
     identifier(generated);

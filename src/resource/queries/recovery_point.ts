@@ -37,7 +37,7 @@ import {
 import { lastBackupAt } from "./backup_times.ts";
 import { backupsOf, isBucketPending, ownKeyOf, ownTimeline } from "./backups.ts";
 import { awaitsRecovery, lostBackups, lostSeries } from "./loss.ts";
-import { leftBehindStatus, oldDatabases } from "./restore_points.ts";
+import { leftBehindDatabases, leftBehindStatus } from "./restore_points.ts";
 
 /** The choice for a lost database. It is `unknown` if the bucket fails, or was removed from the class. */
 export type NewestData = PointChoice | { readonly outcome: "unknown" };
@@ -169,7 +169,7 @@ function replacementTime(ctx: Context, key: string, { main, alternatives }: Cand
 }
 
 function pointsOf(ctx: Context, key: string): Point[] {
-  return [...movedPoints(ctx, key), ...listedBackups(ctx, seriesOf(ctx, key))];
+  return [...leftBehindPoints(ctx, key), ...listedBackups(ctx, seriesOf(ctx, key))];
 }
 
 /** What was written to a database after it was restored into the resource has never reached the resource. */
@@ -209,10 +209,10 @@ function rememberedBackup(ctx: Context): DatabaseHistory["lastBackup"] {
   return { name: lastBackup.name, time: Date.parse(lastBackup.time) };
 }
 
-function movedPoints(ctx: Context, key: string): Point[] {
+function leftBehindPoints(ctx: Context, key: string): Point[] {
   return leftBehindStatus(ctx).flatMap(({ kind, name, dataTime, providerId = "" }) => {
     // Until its server has been read, only the status knows the database.
-    const old = oldDatabases(ctx).find(({ id }) => id === providerId);
+    const old = leftBehindDatabases(ctx).find(({ id }) => id === providerId);
     const firstId = old ? firstIdOf(old) : firstIdInStatus(ctx, providerId);
     if (kind !== "Moved" || databaseKeyOf(firstId) !== key) return [];
     return {

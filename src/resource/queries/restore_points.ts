@@ -21,7 +21,7 @@ import { lostBackups } from "./loss.ts";
 import { presentDatabase } from "./observation.ts";
 
 /** Returns the left-behind databases that are the resource's restore points. */
-export function oldDatabases(ctx: Context): readonly Database[] {
+export function leftBehindDatabases(ctx: Context): readonly Database[] {
   const [lost] = lostBackups(ctx);
   if (lost === undefined) return ctx.view.leftBehind ?? [];
   return (ctx.view.predecessors ?? [])
@@ -41,7 +41,7 @@ export function restorePointsStatus(ctx: Context): ListedPoint[] | undefined {
  */
 export function leftBehindStatus(ctx: Context): ListedPoint[] {
   const { object, view: { predecessors } } = ctx;
-  const leftBehind = oldDatabases(ctx);
+  const leftBehind = leftBehindDatabases(ctx);
   if (isObserveOnly(object)) return [];
   const stored = predecessors === undefined ? pointsByPlace(object.status).leftBehind : [];
   const entries = [

@@ -11,7 +11,7 @@ import type { NamespaceInfo } from "../../../kube/port.ts";
 import type { Database } from "../../../providers/database.ts";
 import { isTerminating } from "../../../resource/model/resource.ts";
 import { isObserveOnly } from "../../../resource/model/spec.ts";
-import { oldDatabases } from "../../../resource/queries/restore_points.ts";
+import { leftBehindDatabases } from "../../../resource/queries/restore_points.ts";
 import { asSource } from "../../../resource/queries/transfer.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
 import type { OperationRun } from "../../env.ts";
@@ -44,7 +44,7 @@ export async function findPoint(
     const { record: source, backup, isAuthorized } = await findBackup(run, namespace, backupId);
     return { source, client, isAuthorized, database: backup.database, backup: await openBackup(run, backup) };
   }
-  const { database, source } = findLeftBehind(oldDatabases(stores.context()), intent.point);
+  const { database, source } = findLeftBehind(leftBehindDatabases(stores.context()), intent.point);
   return { source: { ...asSource(ctx.object, database.id), ...source }, client, isAuthorized, database };
 }
 

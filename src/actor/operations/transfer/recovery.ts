@@ -30,7 +30,7 @@ import { backupsOf, ownTimeline } from "../../../resource/queries/backups.ts";
 import { awaitsRecovery, lostBackups } from "../../../resource/queries/loss.ts";
 import { destinationsOf, noDestination } from "../../../resource/queries/move.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
-import { oldDatabases } from "../../../resource/queries/restore_points.ts";
+import { leftBehindDatabases } from "../../../resource/queries/restore_points.ts";
 import { recoveryTimeline } from "../../../resource/queries/timeline_records.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
 import { SecretClient } from "../../connection_secret/client.ts";
@@ -167,7 +167,7 @@ function targetsFor(
     // On its own server, the database keeps its address.
     if (id === lost.id) return -1;
     // A server that a move has left is the last choice, because its roles are those from before the move.
-    return oldDatabases(ctx).some((old) => old.id === id) ? 1 : 0;
+    return leftBehindDatabases(ctx).some((old) => old.id === id) ? 1 : 0;
   };
   // Replaced data keeps the names of the roles on its own server.
   const [best, ...others] = destinationsOf(ctx, placed, intent).map(({ id }) => id).filter((id) =>
@@ -181,7 +181,7 @@ function targetsFor(
 function nextGeneration(ctx: Context): number {
   const known = [
     ...backupsOf(ctx)?.map(({ database }) => database) ?? [],
-    ...[presentDatabase(ctx), ...oldDatabases(ctx)].flatMap((each) => each?.transfers ?? []),
+    ...[presentDatabase(ctx), ...leftBehindDatabases(ctx)].flatMap((each) => each?.transfers ?? []),
   ];
   return Math.max(
     Math.floor((ctx.view.wallNow - GENERATION_EPOCH) / 1_000),

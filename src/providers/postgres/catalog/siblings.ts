@@ -63,7 +63,7 @@ export function replacedOf({ row, record }: Family): Replaced[] {
 }
 
 /** The data that a complete move has left behind. */
-export interface LeftData extends Pick<SiblingRow, "name" | "limit"> {
+export interface LeftBehindData extends Pick<SiblingRow, "name" | "limit"> {
   /** The name that it gets as a sibling. */
   readonly siblingName: string;
   /** Its name as a restore point. */
@@ -72,7 +72,7 @@ export interface LeftData extends Pick<SiblingRow, "name" | "limit"> {
 }
 
 /** Returns the data that a complete move has left behind, if that very database still exists. */
-export function leftDataOf({ row, record }: Family): LeftData | undefined {
+export function leftBehindDataOf({ row, record }: Family): LeftBehindData | undefined {
   const { stage, switchedAt: time, hasReturned } = record?.transfers?.move ?? {};
   if (stage !== "retired" || time === undefined) return undefined;
   const siblingName = siblingPrefix(row.key, "moved") + Date.parse(time);
@@ -93,10 +93,10 @@ export function withRecreation({ row, record }: Family): DatabaseRecord["transfe
 export function transferRecordOf(family: Family): TransferRecord {
   const { generation = 0, earlierCommit, last, staging, move, completedMoves, recreatedAt } =
     withRecreation(family) ?? {};
-  const left = leftDataOf(family);
+  const leftBehind = leftBehindDataOf(family);
   const { key, name, owner_can_log_in } = family.row;
   // The owner of an import may keep its login. A move closes that database by renaming it.
-  const isOpen = isCreated(key) ? owner_can_log_in === true : left?.name === name && !move?.hasReturned;
+  const isOpen = isCreated(key) ? owner_can_log_in === true : leftBehind?.name === name && !move?.hasReturned;
   const hasStaging = staging !== undefined || siblingsOf(family.row, "staging").length > 0;
   return {
     generation,
@@ -104,9 +104,14 @@ export function transferRecordOf(family: Family): TransferRecord {
     ...(last && { last }),
     ...(hasStaging && { hasStaging: true }),
     ...(move && { move: { to: move.to, stage: move.stage, ...(move.address && { address: move.address }) } }),
-    ...(left &&
+    ...(leftBehind &&
       {
-        left: { name: left.point, time: left.time, isOpen, ...(move?.hasReturned && { hasReturned: true }) },
+        leftBehind: {
+          name: leftBehind.point,
+          time: leftBehind.time,
+          isOpen,
+          ...(move?.hasReturned && { hasReturned: true }),
+        },
       }),
     ...(completedMoves && { completedMoves }),
     ...(recreatedAt && { recreatedAt }),

@@ -30,7 +30,8 @@ const DELETING: State = { state: "Deleting", providerState: "Deleting" };
 /** Returns the state of a database with this standing. */
 export function stateOf(standing: Standing, row: CatalogRow, record: DatabaseRecord | undefined): State {
   if (record?.lock !== undefined) {
-    const isGone = (standing === "missing" || standing === "nameTaken") && !keepsOldData(row, record);
+    const isGone = (standing === "missing" || standing === "nameTaken") &&
+      !hasLeftBehindSiblings(row, record);
     return isGone || record.deleting ? DELETING : { state: "Locked", providerState: "Locked" };
   }
   switch (standing) {
@@ -71,11 +72,13 @@ function stateWithoutDatabase(
     return unfinishedCreate(row, record);
   }
   if (record.copy?.stage === "discarding") return COPYING;
-  return keepsOldData(row, record) ? departure(record)! : { state: "Failed", providerState: DROPPED };
+  return hasLeftBehindSiblings(row, record)
+    ? departure(record)!
+    : { state: "Failed", providerState: DROPPED };
 }
 
 /** Returns whether a move has left siblings behind. They stay listed even if no database has the record's name. */
-function keepsOldData(row: CatalogRow, { transfers }: DatabaseRecord): boolean {
+function hasLeftBehindSiblings(row: CatalogRow, { transfers }: DatabaseRecord): boolean {
   const siblings = [...siblingsOf(row, "moved"), ...siblingsOf(row, "replaced")];
   return transfers?.move?.switchedAt !== undefined && siblings.length > 0;
 }

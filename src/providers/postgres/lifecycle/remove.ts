@@ -31,7 +31,7 @@ import { releasesName } from "../../sql/requests.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { allSiblings, siblingPrefix, siblingsOf, withRecreation } from "../catalog/siblings.ts";
 import { NOT_EMPTY } from "../catalog/state.ts";
-import { dropSibling, requireDisposable, requireNoDataLeft, withRequestEnded } from "./siblings.ts";
+import { dropSibling, requireDisposable, requireNoReplacedData, withRequestEnded } from "./siblings.ts";
 import { closeSiblings } from "../users/sibling_access.ts";
 import { endAccess, endPrepared, force, otherLogins } from "../users/access.ts";
 import { explainRefusal, refuseRenamed, regainRoles } from "../users/altered_users.ts";
@@ -52,12 +52,12 @@ import type { Session } from "../session.ts";
 import {
   closeDatabase,
   deleteRecord,
+  disableAndRenameRole,
   disableLogin,
   dropOwned,
   dropRole,
   endSessionsOf,
   RECORDS,
-  retireRole,
   saveRecord,
 } from "../statements.ts";
 import { hasMissed, raiseStamp, STEP } from "../catalog/stamp.ts";
@@ -110,7 +110,7 @@ export function purge(server: Server, id: DatabaseId, call: Call, request: Purge
     if (found === undefined) return await dropRoles(session, keyOf(id), roles);
     const { name, row, record, conflict, database } = found;
     if (record !== undefined) checkOwner(name, record.tags, request);
-    if (request.isReplacement) requireNoDataLeft(found);
+    if (request.isReplacement) requireNoReplacedData(found);
     const hasData = found.exists || conflict !== undefined || siblingsOf(row, "moved").length > 0;
     if (hasData || database.state === "Locked") checkDue(name, record?.lock, row.now.getTime());
     await destroyUnused(session, found, roles);
@@ -243,7 +243,7 @@ async function dropRoles(
   }
   for (const name of names) {
     if (await tryToDrop([dropRole(name)]) || isCreated(name)) continue;
-    await tryToDrop([retireRole(name, loginName(randomUUID(), "old"))]);
+    await tryToDrop([disableAndRenameRole(name, loginName(randomUUID(), "old"))]);
   }
   await session.mutate(deleteRecord(key));
 }

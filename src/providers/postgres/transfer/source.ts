@@ -8,7 +8,7 @@ import { TAG } from "../../../api/constants.ts";
 import { isLeftBehind, type Source, type TransferRef } from "../../provider.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { keyOf } from "../catalog/rows.ts";
-import { allSiblings, leftDataOf, replacedOf } from "../catalog/siblings.ts";
+import { allSiblings, leftBehindDataOf, replacedOf } from "../catalog/siblings.ts";
 import { dropLogin } from "../dump/access.ts";
 import { borrowedRightsNotices } from "../dump/borrowed_rights.ts";
 import type { Description } from "../dump/description.ts";
@@ -86,7 +86,7 @@ export function databaseSource(
 
 /** Returns the entry as if the left-behind data with this name were its database. Throws `rejected` if that is gone. */
 function leftBehind(found: CatalogEntry, point: string): CatalogEntry {
-  const left = leftDataOf(found);
+  const left = leftBehindDataOf(found);
   const data = left?.point === point ? left : replacedOf(found).find((each) => each.point === point);
   if (data === undefined || !isLeftBehind(found.database)) {
     throw cannotRestore(`The restore point ${point} no longer exists. Choose another.`);

@@ -11,7 +11,7 @@ import { cannotCopy } from "../dump/fidelity.ts";
 import { type Connection, routeTo } from "../dump/program.ts";
 import { bypassingRoles, type Forcing, setBypass } from "../dump/row_security.ts";
 import { versionOf } from "../catalog/versions.ts";
-import { admitVisitor, limitConnections, retireRole } from "../statements.ts";
+import { admitVisitor, disableAndRenameRole, limitConnections } from "../statements.ts";
 import { force } from "../users/access.ts";
 import { scramVerifier } from "../users/passwords.ts";
 import { copyLoginName, roleExists } from "../users/users.ts";
@@ -37,7 +37,7 @@ export async function admit(
   // A tenant can keep an earlier login from being dropped. A function that it owns would run with its attributes.
   const mustBeNew = needsBypass || (await bypassingRoles(session, [user])).length > 0;
   if (mustBeNew && await roleExists(session, user)) {
-    await force(session, [user], retireRole(user, copyLoginName(key, randomUUID())));
+    await force(session, [user], disableAndRenameRole(user, copyLoginName(key, randomUUID())));
   }
   const { major } = versionOf(row.version);
   const until = new Date(row.now.getTime() + seconds * 1_000).toISOString();

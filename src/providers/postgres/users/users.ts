@@ -67,6 +67,7 @@ import {
   actAsOwner,
   createRole,
   defaultToReadOnly,
+  disableAndRenameRole,
   disableLogin,
   dropRole,
   endSessionsOf,
@@ -76,7 +77,6 @@ import {
   markLogin,
   RECORDS,
   rejoin,
-  retireRole,
   revokeRole,
   saveRecord,
   setPassword,
@@ -324,7 +324,7 @@ async function releaseName(
     return found;
   }
   requireRemoved(record, holder, chosen);
-  await force(session, [username], retireRole(username, generatedName(found.key, holder)));
+  await force(session, [username], disableAndRenameRole(username, generatedName(found.key, holder)));
   return withNames(found, { [holder]: undefined });
 }
 
