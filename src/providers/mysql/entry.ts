@@ -11,7 +11,7 @@ import { configurationOf, describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
 import { describeLock, DROP_BY_HAND } from "../sql/undelete.ts";
 import { immutableSettings } from "../sql/settings.ts";
-import { type DatabaseRecord, isCreated, MARKER_COLLATION, SCHEMA, userOf } from "./record.ts";
+import { type DatabaseRecord, isCreatedByOperator, MARKER_COLLATION, SCHEMA, userOf } from "./record.ts";
 import { encodingOf } from "./settings.ts";
 
 /** What the server has under one name: a database, the operator's metadata row (`record`), or both. */
@@ -61,7 +61,7 @@ type Standing =
 
 function standingOf({ id, record, collation }: CatalogRow): Standing {
   if (collation === undefined) return "missing";
-  if (record === undefined) return isCreated(id) ? "recordLost" : "unmanaged";
+  if (record === undefined) return isCreatedByOperator(id) ? "recordLost" : "unmanaged";
   return record.marked && collation !== MARKER_COLLATION ? "nameTaken" : "ours";
 }
 
@@ -70,7 +70,8 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry {
   const { id, record, collation, now } = row;
   const standing = standingOf(row);
   const exists = standing !== "missing" && standing !== "nameTaken";
-  const isHandmade = !isCreated(id) && record?.request === undefined && record?.derived === undefined;
+  const isHandmade = !isCreatedByOperator(id) && record?.request === undefined &&
+    record?.derived === undefined;
   const settings = exists && collation !== MARKER_COLLATION
     ? immutableSettings({ encoding: encodingOf(collation!), collation: collation! })
     : undefined;

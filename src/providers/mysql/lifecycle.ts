@@ -73,7 +73,7 @@ import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
 import { hasTenant, openGrant, revokeFromTenants, writersOf } from "./grants.ts";
 import {
   type DatabaseRecord,
-  isCreated,
+  isCreatedByOperator,
   MARKER_COLLATION,
   mutexName,
   type Names,
@@ -470,7 +470,7 @@ export class Lifecycle {
       ownsData: true,
     };
     const names = await withNames(this.session, { user, formerUsers });
-    return { name, sizeGb, ...names, ...fixed, ...(isCreated(this.id) ? { server, derived } : {}) };
+    return { name, sizeGb, ...names, ...fixed, ...(isCreatedByOperator(this.id) ? { server, derived } : {}) };
   }
 
   /**

@@ -142,7 +142,7 @@ export function usersOf(record: z.output<typeof usersSchema>): string[] {
 }
 
 /** Returns true if the id shows that the operator created the database, whether or not it has a record. */
-export function isCreated({ name, derived }: DatabaseId): boolean {
+export function isCreatedByOperator({ name, derived }: DatabaseId): boolean {
   return /_[a-z2-7]{20}$/.test(derived ?? name);
 }
 

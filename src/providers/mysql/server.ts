@@ -26,7 +26,7 @@ import { type Engine, PLUGINS } from "./passwords.ts";
 import {
   grantPattern,
   hasTag,
-  isCreated,
+  isCreatedByOperator,
   isManageable,
   mutexName,
   recordSchema,
@@ -152,7 +152,7 @@ export class Server extends SqlServer<ServerInfo> {
       const chosen = all && this.#lostSchema;
       const lost = rows.filter(({ name, damaged }) =>
         damaged === 1 ||
-        (name.startsWith(prefix) && isManageable(name) && (chosen || isCreated({ server, name })))
+        (name.startsWith(prefix) && isManageable(name) && (chosen || isCreatedByOperator({ server, name })))
       );
       this.#lostSchema &&= all && lost.length > 0;
       return { databases: lost.map(({ name }) => ({ server, name })), all };

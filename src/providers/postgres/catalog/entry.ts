@@ -19,7 +19,7 @@ import {
   type CatalogRow,
   groupOf,
   idOfRow,
-  isCreated,
+  isCreatedByOperator,
   isRecreated,
   lacksDefaultPrivileges,
   usernameOf,
@@ -79,7 +79,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
     exists,
     record: standing === "recreated" ? undefined : stored,
     row,
-    stamp: isCreated(key) && exists ? row.stamp ?? 0 : undefined,
+    stamp: isCreatedByOperator(key) && exists ? row.stamp ?? 0 : undefined,
     conflict: conflictOf(standing, row),
   };
   return { ...facts, database: describe(facts, origin) };
@@ -89,7 +89,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
 function canHaveRecord(row: CatalogRow): boolean {
   if (row.owner === null || row.claimed || new RegExp(RECORD_DATABASES).test(row.name)) return false;
   if (new RegExp(SIBLINGS).test(row.name)) return false;
-  return isCreated(row.key) || (row.key === row.name && !row.template); // Templates cannot be imported.
+  return isCreatedByOperator(row.key) || (row.key === row.name && !row.template); // Templates cannot be imported.
 }
 
 function describe(facts: Facts, origin: RowOrigin): Database {
@@ -99,7 +99,7 @@ function describe(facts: Facts, origin: RowOrigin): Database {
     original: isOriginal(row, record, origin),
     databaseName: name,
     ...(isHandmade(facts, origin) && { handmade: true }),
-    ...(!isCreated(key) && { dropAdvice: dropAdviceOf(facts) }),
+    ...(!isCreatedByOperator(key) && { dropAdvice: dropAdviceOf(facts) }),
     engine: "postgres",
     version: formatVersion(versionOf(row.version)),
     ...(record === undefined ? withoutRecord(row, origin) : fromRecord(record, facts, origin)),
@@ -199,7 +199,7 @@ function groupsWithoutRights(facts: Facts): string[] | undefined {
 
 /** Returns whether someone else made the database for an application, whether or not it has been imported. */
 function isHandmade({ key, name, row, conflict }: Facts, { reserved = [] }: RowOrigin): boolean {
-  if (isCreated(key) || row.owner_created || conflict !== undefined) return false;
+  if (isCreatedByOperator(key) || row.owner_created || conflict !== undefined) return false;
   return !row.template && !SYSTEM_NAME.test(name) && !reserved.includes(name);
 }
 

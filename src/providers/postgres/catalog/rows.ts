@@ -213,7 +213,7 @@ export function keyOf({ name, derived }: DatabaseId): string {
 }
 
 /** Returns whether a record's key is that of a database that the operator created. */
-export function isCreated(key: string): boolean {
+export function isCreatedByOperator(key: string): boolean {
   return new RegExp(GENERATED).test(key);
 }
 
@@ -224,7 +224,7 @@ export function usernameOf({ key, usernames }: Pick<CatalogRow, "key" | "usernam
 
 /** Returns the name that login `n` has unless one was chosen. */
 export function generatedName(key: string, n: number): string {
-  if (n === 0) return isCreated(key) ? key : loginName(key);
+  if (n === 0) return isCreatedByOperator(key) ? key : loginName(key);
   return loginName(key, n === 1 ? "alt" : `u${n}`);
 }
 

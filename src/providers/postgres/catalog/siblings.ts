@@ -12,7 +12,7 @@ import type { TransferRecord } from "../../provider.ts";
 import { databaseName } from "../../sql/names.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { HALF_DROPPED } from "../statements.ts";
-import { type CatalogRow, isCreated, isRecreated, type SiblingRow } from "./rows.ts";
+import { type CatalogRow, isCreatedByOperator, isRecreated, type SiblingRow } from "./rows.ts";
 
 type Kind = "staging" | "replaced" | "moved";
 type Family = { readonly row: CatalogRow; readonly record: DatabaseRecord | undefined };
@@ -96,7 +96,9 @@ export function transferRecordOf(family: Family): TransferRecord {
   const leftBehind = leftBehindDataOf(family);
   const { key, name, owner_can_log_in } = family.row;
   // The owner of an import may keep its login. A move closes that database by renaming it.
-  const isOpen = isCreated(key) ? owner_can_log_in === true : leftBehind?.name === name && !move?.hasReturned;
+  const isOpen = isCreatedByOperator(key)
+    ? owner_can_log_in === true
+    : leftBehind?.name === name && !move?.hasReturned;
   const hasStaging = staging !== undefined || siblingsOf(family.row, "staging").length > 0;
   return {
     generation,

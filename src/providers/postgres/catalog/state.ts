@@ -7,7 +7,7 @@
 import type { Database } from "../../provider.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { HALF_DROPPED } from "../statements.ts";
-import { type CatalogRow, isCreated, isRecreated } from "./rows.ts";
+import { type CatalogRow, isCreatedByOperator, isRecreated } from "./rows.ts";
 import { siblingsOf } from "./siblings.ts";
 import type { Standing } from "./standing.ts";
 
@@ -125,7 +125,7 @@ function damage(row: CatalogRow): State | undefined {
 /** Returns the state of a database that someone has created again, with PostgreSQL's default privileges. */
 function exposure(row: CatalogRow, record: DatabaseRecord): State | undefined {
   const isOpen = row.pristine || (row.public && isRecreated(row, record));
-  if (!isCreated(row.key) || !isOpen) return undefined;
+  if (!isCreatedByOperator(row.key) || !isOpen) return undefined;
   const message = `Every tenant on the server can connect to database ${row.name}, because it was created ` +
     "again. The operator revokes that access, unless the resource is paused or ObserveOnly.";
   return { state: "Modifying", providerState: "OpenToAll", problem: { kind: "Exposed", message } };

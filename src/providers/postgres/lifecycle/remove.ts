@@ -46,7 +46,7 @@ import {
 import { type OwnRole, ownRoles } from "../users/users.ts";
 import { type DatabaseRecord, recordSchema } from "../record.ts";
 import { IS_CREATED } from "../usernames.ts";
-import { isCreated, isRecreated, keyOf } from "../catalog/rows.ts";
+import { isCreatedByOperator, isRecreated, keyOf } from "../catalog/rows.ts";
 import type { Server } from "../server/server.ts";
 import type { Session } from "../session.ts";
 import {
@@ -242,7 +242,7 @@ async function dropRoles(
     }
   }
   for (const name of names) {
-    if (await tryToDrop([dropRole(name)]) || isCreated(name)) continue;
+    if (await tryToDrop([dropRole(name)]) || isCreatedByOperator(name)) continue;
     await tryToDrop([disableAndRenameRole(name, loginName(randomUUID(), "old"))]);
   }
   await session.mutate(deleteRecord(key));

@@ -10,7 +10,7 @@ import type { SqlFix } from "../../../api/transfer.ts";
 import { asciiSql } from "../../../util/pasted_sql.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { isCreated } from "../catalog/rows.ts";
+import { isCreatedByOperator } from "../catalog/rows.ts";
 import { listed } from "../dump/fidelity.ts";
 import type { Session } from "../session.ts";
 import { endSessionsByHand, identifier, literal, SIBLINGS } from "../statements.ts";
@@ -96,7 +96,7 @@ export async function lockoutAdvice(
   own: readonly string[],
 ): Promise<LockoutAdvice> {
   const { key, name, owner, row } = found;
-  const isImport = !isCreated(key);
+  const isImport = !isCreatedByOperator(key);
   const definers = await inner.query<{ owner: number }>(DEFINERS);
   // The Secret's login connects through the owner role, so that keeps its grant.
   const all = await session.query<Access>(ACCESS, [

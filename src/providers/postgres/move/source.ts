@@ -15,7 +15,7 @@ import {
 } from "../../provider.ts";
 import { enabledIn, userAt } from "../../sql/logins.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { groupOf, isCreated, usernameOf } from "../catalog/rows.ts";
+import { groupOf, isCreatedByOperator, usernameOf } from "../catalog/rows.ts";
 import { siblingPrefix, withRecreation } from "../catalog/siblings.ts";
 import type { Description } from "../dump/description.ts";
 import type { Purpose } from "../dump/fidelity.ts";
@@ -112,7 +112,7 @@ async function describe(
   }
   await refuseRenamed(session, found);
   const own = (await ownRoles(session, found.key)).map(({ name }) => name);
-  const isImport = !isCreated(found.key);
+  const isImport = !isCreatedByOperator(found.key);
   const { lockout } = isImport && use === "check" ? await inspectWriters(session, found, own) : {};
   if (lockout === undefined) await requireQuiet(session, found, own);
   await requireNoExcess(session, found);
@@ -300,7 +300,7 @@ export async function switchOver(step: Step, transfer: TransferRef, address: str
     );
   }
   // Only the loss of its name keeps a superuser's application out.
-  const renaming = isCreated(found.key)
+  const renaming = isCreatedByOperator(found.key)
     ? []
     : await prepareRename(session, found, siblingPrefix(found.key, "moved") + found.row.now.getTime());
   await closeOld(session, found, {

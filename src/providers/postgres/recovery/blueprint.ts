@@ -8,7 +8,7 @@ import { shortChecksum } from "../../../util/checksum.ts";
 import type { RecoveryPlan, TransferRef } from "../../capabilities/transfers.ts";
 import { loginName } from "../../sql/names.ts";
 import { checkUsername } from "../../sql/usernames.ts";
-import { GROUPS, isCreated, keyOf } from "../catalog/rows.ts";
+import { GROUPS, isCreatedByOperator, keyOf } from "../catalog/rows.ts";
 import { type Description, settingsFor } from "../dump/description.ts";
 import { LOGINS_GUIDE } from "../move/needed_roles.ts";
 import { type Blueprint, withOwnerRole } from "../move/source.ts";
@@ -52,9 +52,9 @@ function withNewRoles(
   source: Description,
 ): Blueprint {
   const key = keyOf(id);
-  const chosen = isCreated(key) ? username : undefined;
+  const chosen = isCreatedByOperator(key) ? username : undefined;
   if (chosen !== undefined) checkUsername({ username: chosen }, server.parameters);
-  const owner = chosen ?? (isCreated(key) ? key : `edb_${shortChecksum(key)}_owner`);
+  const owner = chosen ?? (isCreatedByOperator(key) ? key : `edb_${shortChecksum(key)}_owner`);
   const roles = [
     { name: owner, limit: -1, chosen: chosen === undefined ? undefined : 0 },
     ...Object.values(GROUPS).map((label) => ({ name: loginName(key, label), limit: -1 })),

@@ -28,7 +28,7 @@ import { absent, isStatementError, POOLER_ADVICE, sqlState } from "../errors.ts"
 import {
   type CatalogRow,
   idOfRow,
-  isCreated,
+  isCreatedByOperator,
   keyOf,
   oneSql,
   pageSql,
@@ -259,7 +259,7 @@ export class Server extends SqlServer<ServerInfo> {
     const rows = await this.run(call, ask, false);
     return {
       databases: rows.map(({ name, role }) =>
-        idOfRow({ name, key: isCreated(role) ? role : name }, identity)
+        idOfRow({ name, key: isCreatedByOperator(role) ? role : name }, identity)
       ),
       all: rows[0]?.all === true,
     };

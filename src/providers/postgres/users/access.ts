@@ -158,10 +158,10 @@ export async function endAccess(
 
 /** Returns the logins, other than superusers, `connectRoles` and the operator's, that can connect to the database. */
 export async function otherLogins(session: Session, { name, exists, row }: CatalogEntry): Promise<string[]> {
-  const isCreated = IS_CREATED("rolname");
+  const isCreatedByOperator = IS_CREATED("rolname");
   const rows = await session.query<{ name: string }>(
     `SELECT rolname::text AS name FROM pg_roles r, pg_database d
-    WHERE datname = $1 AND rolcanlogin AND NOT rolsuper AND rolname <> session_user AND NOT ${isCreated}
+    WHERE datname = $1 AND rolcanlogin AND NOT rolsuper AND rolname <> session_user AND NOT ${isCreatedByOperator}
       AND rolname <> ALL($2) AND has_database_privilege(r.oid, d.oid, 'CONNECT') ORDER BY 1`,
     [exists ? name : null, row.connect_roles],
   );

@@ -13,7 +13,7 @@ import type { CatalogEntry } from "../catalog/entry.ts";
 import { sqlState } from "../errors.ts";
 import { requireOwnerRole } from "./imported.ts";
 import { CHOSEN, IS_CREATED, IS_OPERATOR } from "../usernames.ts";
-import { groupOf, isCreated, usernameOf } from "../catalog/rows.ts";
+import { groupOf, isCreatedByOperator, usernameOf } from "../catalog/rows.ts";
 import type { Session } from "../session.ts";
 import { disableLogin, endSessionsByHand, identifier, joinRole, literal, markLogin } from "../statements.ts";
 import { versionOf } from "../catalog/versions.ts";
@@ -54,7 +54,7 @@ function createdRoles(session: Session, found: CatalogEntry): Promise<CreatedRol
   const nameOf = (n: number) => usernameOf(row, n);
   const users = record?.users ?? [];
   const recorded = [
-    ...(isCreated(key) ? [found.owner] : []),
+    ...(isCreatedByOperator(key) ? [found.owner] : []),
     ...(record === undefined ? [] : enabledIn(record).map(nameOf)),
     ...allLogins(record === undefined ? SLOTS : users.length).filter((n) => n > 1).map(nameOf),
     ...users.filter(({ access }) => access !== "Owner").map(({ access }) => groupOf(found, access)),

@@ -7,13 +7,13 @@
 import { MAX_CONDITION_MESSAGE } from "../../../api/constants.ts";
 import { ProviderError } from "../../provider.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { isCreated } from "../catalog/rows.ts";
+import { isCreatedByOperator } from "../catalog/rows.ts";
 import { ownerAdvice, readOwner } from "./import/owner_role.ts";
 import type { Session } from "../session.ts";
 
 /** Throws unless a login that acts as the database's owner would have no privileges outside the database. */
 export async function requireConfined(session: Session, found: CatalogEntry): Promise<void> {
-  if (isCreated(found.key)) return;
+  if (isCreatedByOperator(found.key)) return;
   const owner = await readOwner(session, found);
   if (owner?.owns && !owner.shared && !owner.createdb) return;
   const why = owner ? await ownerAdvice(session, found, owner) : "The database or its owner role is gone";
@@ -22,7 +22,7 @@ export async function requireConfined(session: Session, found: CatalogEntry): Pr
 
 /** Throws with the fix if the operator lacks the owner role. It never takes a role that it did not create. */
 export async function requireOwnerRole(session: Session, found: CatalogEntry): Promise<void> {
-  if (isCreated(found.key)) return;
+  if (isCreatedByOperator(found.key)) return;
   const owner = await readOwner(session, found);
   if (owner === undefined || owner.granted) return;
   const why = await ownerAdvice(session, found, owner);

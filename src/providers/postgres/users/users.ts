@@ -61,7 +61,14 @@ import {
   revokeLater,
 } from "./privileges.ts";
 import { CHOSEN, GENERATED, IS_CREATED } from "../usernames.ts";
-import { type CatalogRow, generatedName, groupOf, GROUPS, isCreated, usernameOf } from "../catalog/rows.ts";
+import {
+  type CatalogRow,
+  generatedName,
+  groupOf,
+  GROUPS,
+  isCreatedByOperator,
+  usernameOf,
+} from "../catalog/rows.ts";
 import type { Session } from "../session.ts";
 import {
   actAsOwner,
@@ -217,7 +224,7 @@ function withVerifier(record: DatabaseRecord, n: number, verifier: string): Data
  * which must stop neither a rotation nor a restore.
  */
 export async function requireConfinedIfNew(session: Session, found: CatalogEntry): Promise<void> {
-  if (isCreated(found.key)) return;
+  if (isCreatedByOperator(found.key)) return;
   const logins = ownerLogins(found, await ownRoles(session, found.key));
   if (!logins.some((role) => role.canLogIn)) await requireConfined(session, found);
 }
@@ -248,7 +255,7 @@ async function grantRights(
   const existing = await ownRoles(session, key);
   const others = ownerLogins(found, existing).map((role) => role.name);
   const grants = creatorGrants(found, record, existing);
-  const oldLogins = isCreated(key) ? [] : await otherLogins(session, found);
+  const oldLogins = isCreatedByOperator(key) ? [] : await otherLogins(session, found);
   await visit(session, found, async (inner) => {
     if (access !== "Owner") {
       const group = groupOf(found, access);
@@ -393,7 +400,7 @@ export async function disableLogins(
     return next;
   }
   // An owner can have let others into the database. In an adopted one, they cannot be told from its clients.
-  const exists = owners.length > 0 && isCreated(found.key);
+  const exists = owners.length > 0 && isCreatedByOperator(found.key);
   const others = existing.filter((name) => !names.includes(name));
   const left = await endAccess(session, { ...found, exists }, names, [], others);
   const roles = await ownRoles(session, found.key);
