@@ -17,7 +17,7 @@ export function isListed({ env, ctx: { object: { metadata } } }: OperationRun, t
 }
 
 /** Reads a database by ID or name. Returns `undefined` in place of any error that reveals something about it. */
-export async function readQuietly(
+export async function readWithoutRevealing(
   run: OperationRun,
   target: string,
 ): Promise<Observation & { kind: "present" } | undefined> {
@@ -36,7 +36,7 @@ export async function isUnambiguous(run: OperationRun, database: Database): Prom
   const { id, databaseName: name } = database;
   const isResolved = run.ctx.object.status?.internal?.resolvedProviderId?.id === id;
   if (name === undefined || isResolved || isListed(run, id) || !isListed(run, name)) return true;
-  return (await readQuietly(run, name))?.database.id === id;
+  return (await readWithoutRevealing(run, name))?.database.id === id;
 }
 
 /**

@@ -12,7 +12,7 @@ import { SupersededError } from "../preconditions.ts";
 import { readById } from "../requests.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { authorizeAccess } from "./authorize.ts";
-import { accessRefused, isListed, readQuietly } from "./grants.ts";
+import { accessRefused, isListed, readWithoutRevealing } from "./grants.ts";
 
 /**
  * Reads a database that the resource asks to adopt or observe. If `target` is a name that leads to another
@@ -35,7 +35,7 @@ export async function readTarget(
     view.predecessors?.find(({ database }) =>
       database && isLiveSide(database) && hasFormerId(database, target)
     )?.id ?? target;
-  const observation = mayKnow ? await readById(run, id) : await readQuietly(run, id);
+  const observation = mayKnow ? await readById(run, id) : await readWithoutRevealing(run, id);
   if (observation === undefined) throw accessRefused(run, target);
   if (observation.kind === "absent" || observation.database.id === knownId) return observation;
   const { database } = observation;
