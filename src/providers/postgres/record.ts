@@ -161,6 +161,11 @@ export const recordSchema = z.looseObject({
 /** The metadata stored for a database. */
 export type DatabaseRecord = Readonly<z.output<typeof recordSchema>>;
 
+/** Returns whether the database still awaits the commit of the copy, move or recovery that fills it. */
+export function isIncomplete(record: DatabaseRecord): boolean {
+  return record.copy !== undefined;
+}
+
 /** Returns a tag as it appears in the JSON metadata, so that SQL can filter by substring. */
 export function tagFragment(key: string, value: string): string {
   return `${JSON.stringify(key)}:${JSON.stringify(value)}`;

@@ -12,7 +12,7 @@ import { parseRecord } from "../../sql/record.ts";
 import { askToRun } from "../../sql/servers.ts";
 import { describeLock, DROP_BY_HAND } from "../../sql/undelete.ts";
 import { immutableSettings } from "../../sql/settings.ts";
-import { type DatabaseRecord, installedExtensions, recordSchema } from "../record.ts";
+import { type DatabaseRecord, installedExtensions, isIncomplete, recordSchema } from "../record.ts";
 import { formatVersion, versionOf } from "./versions.ts";
 import { identifier, RECORD_DATABASES, SIBLINGS, SYSTEM_NAME } from "../statements.ts";
 import {
@@ -189,7 +189,7 @@ function describeConfiguration(facts: Facts, origin: RowOrigin): Configuration {
 function groupsWithoutRights(facts: Facts): string[] | undefined {
   const { standing, record, row } = facts;
   // The target of a move lists its users before their privileges are loaded.
-  if (standing !== "ours" || record === undefined || record.copy !== undefined) return undefined;
+  if (standing !== "ours" || record === undefined || isIncomplete(record)) return undefined;
 
   const levels = new Set(enabledIn(record).map((n) => userAt(record, n).access));
   const groups = [...levels].filter((access) => access !== "Owner").map((access) => groupOf(facts, access));

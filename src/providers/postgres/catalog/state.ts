@@ -5,7 +5,7 @@
  * @module
  */
 import type { Database } from "../../provider.ts";
-import type { DatabaseRecord } from "../record.ts";
+import { type DatabaseRecord, isIncomplete } from "../record.ts";
 import { HALF_DROPPED } from "../statements.ts";
 import { type CatalogRow, isCreatedByOperator, isRecreated } from "./rows.ts";
 import { siblingsOf } from "./siblings.ts";
@@ -57,7 +57,7 @@ function stateOfOurs(row: CatalogRow, record: DatabaseRecord): State {
     return { state: "Failed", providerState: NOT_EMPTY, mayHoldData: true };
   }
   if (!record.ready || record.unchecked) return unfinishedCreate(row, record);
-  if (record.copy !== undefined) return COPYING;
+  if (isIncomplete(record)) return COPYING;
   return departure(record) ?? damage(row) ?? exposure(row, record) ?? AVAILABLE;
 }
 

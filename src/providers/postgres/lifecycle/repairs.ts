@@ -9,6 +9,7 @@ import type { DatabaseId } from "../../sql/names.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { replacedOf, withRecreation } from "../catalog/siblings.ts";
 import { absent, mutexHeld } from "../errors.ts";
+import { isIncomplete } from "../record.ts";
 import type { Server } from "../server/server.ts";
 import type { Session } from "../session.ts";
 import { HALF_DROPPED, RECORD_DATABASE, reopenDatabase, revokeAccess, saveRecord } from "../statements.ts";
@@ -27,7 +28,7 @@ export function finishCreate(
   return withRoles(server, id, call, async (session, found) => {
     if (!isUnfinished(found.database)) return;
     const record = found.record!;
-    const pendingExtensions = record.copy ? undefined : extensions ?? record.pendingExtensions;
+    const pendingExtensions = isIncomplete(record) ? undefined : extensions ?? record.pendingExtensions;
     const progress = { ...found, record: { ...record, pendingExtensions } };
     await completeSteps(server, session, progress, () => server.get(call, session, id));
   });
