@@ -101,29 +101,29 @@ export function moveSource({ change }: Steps, transfer: TransferRef): Source<Blu
  */
 async function describe(
   { server, session }: Step,
-  found: Recorded,
+  source: Recorded,
   transfer: TransferRef,
   use?: "check",
 ): Promise<Blueprint> {
-  if (!found.exists) throw cannotMove("The database is missing. See the resource's conditions.");
-  await requireSwappable(session, found);
-  if (found.database.state !== "Available") {
-    throw cannotMove(`The database is in state ${found.database.providerState}. Restore it first.`);
+  if (!source.exists) throw cannotMove("The database is missing. See the resource's conditions.");
+  await requireSwappable(session, source);
+  if (source.database.state !== "Available") {
+    throw cannotMove(`The database is in state ${source.database.providerState}. Restore it first.`);
   }
-  await refuseRenamed(session, found);
-  const own = (await ownRoles(session, found.key)).map(({ name }) => name);
-  const isImport = !isCreatedByOperator(found.key);
-  const { lockout } = isImport && use === "check" ? await inspectWriters(session, found, own) : {};
-  if (lockout === undefined) await requireQuiet(session, found, own);
-  await requireNoExcess(session, found);
-  const blueprint = withOwnerRole(await readBlueprint(session, found, "copy"));
+  await refuseRenamed(session, source);
+  const own = (await ownRoles(session, source.key)).map(({ name }) => name);
+  const isImport = !isCreatedByOperator(source.key);
+  const { lockout } = isImport && use === "check" ? await inspectWriters(session, source, own) : {};
+  if (lockout === undefined) await requireQuiet(session, source, own);
+  await requireNoExcess(session, source);
+  const blueprint = withOwnerRole(await readBlueprint(session, source, "copy"));
   requireSameOwners(blueprint.limitedObjects, transfer, "live database");
   if (!isImport) return blueprint;
   if (lockout !== undefined) return { ...blueprint, lockout: { ...lockout, server: server.label } };
   // The switch renames the old database, which no session may then be in.
   return {
     ...blueprint,
-    notices: [SUPERUSERS, ...await checkSessions(session, found), ...blueprint.notices],
+    notices: [SUPERUSERS, ...await checkSessions(session, source), ...blueprint.notices],
   };
 }
 
@@ -135,12 +135,16 @@ export function withOwnerRole(blueprint: Blueprint): Blueprint {
 }
 
 /** Describes a database. Throws `rejected` if it cannot be dumped. */
-export async function readBlueprint(session: Session, found: Recorded, purpose: Purpose): Promise<Blueprint> {
+export async function readBlueprint(
+  session: Session,
+  source: Recorded,
+  purpose: Purpose,
+): Promise<Blueprint> {
   return {
-    ...await describeSource(session, found, purpose),
-    record: found.record,
-    otherLogins: (await otherLogins(session, found)).slice(0, MAX_OTHER_LOGINS),
-    globals: await readGlobals(session, found, await ownRoles(session, found.key)),
+    ...await describeSource(session, source, purpose),
+    record: source.record,
+    otherLogins: (await otherLogins(session, source)).slice(0, MAX_OTHER_LOGINS),
+    globals: await readGlobals(session, source, await ownRoles(session, source.key)),
   };
 }
 
@@ -168,33 +172,36 @@ function startSignal({ request, attempt }: TransferRef): string {
 
 async function open(step: Step, transfer: TransferRef, login: TemporaryLogin): Promise<OpenedBlueprint> {
   await closeSource(step, transfer.owner);
-  const found = await readUnchanged(step, transfer.owner);
-  const transferState = withAttempt(found, transfer);
+  const source = await readUnchanged(step, transfer.owner);
+  const transferState = withAttempt(source, transfer);
   const move = requireStage(transferState, transfer, "accepted");
-  const blueprint = await describe(step, found, transfer);
-  const save = saveTransferState(found, { ...transferState, move: { ...move, digest: digestOf(blueprint) } });
+  const blueprint = await describe(step, source, transfer);
+  const save = saveTransferState(source, {
+    ...transferState,
+    move: { ...move, digest: digestOf(blueprint) },
+  });
   const expected = startSignal(transfer);
   return {
     ...blueprint,
     record: {
-      ...found.record,
-      transfers: { ...transferState, recreatedAt: withRecreation(found)?.recreatedAt },
+      ...source.record,
+      transfers: { ...transferState, recreatedAt: withRecreation(source)?.recreatedAt },
     },
-    connection: await admit(step, found, transfer.owner, { ...login, forcing: blueprint.forcing }, save),
+    connection: await admit(step, source, transfer.owner, { ...login, forcing: blueprint.forcing }, save),
     mayStart:
       `(SELECT shobj_description(oid, 'pg_authid') FROM pg_roles WHERE rolname = session_user) = ${expected}`,
   };
 }
 
 /** Throws `rejected` if a user can do more than its access allows. After the switch, it would get no new Secret. */
-async function requireNoExcess(session: Session, found: CatalogEntry): Promise<void> {
-  const { owner, row, record } = found;
+async function requireNoExcess(session: Session, source: CatalogEntry): Promise<void> {
+  const { owner, row, record } = source;
   const limited = enabledIn(record!).filter((n) => userAt(record!, n).access !== "Owner");
   if (limited.length === 0) return;
-  await visit(session, found, async (inner) => {
+  await visit(session, source, async (inner) => {
     for (const n of limited) {
       const { access } = userAt(record!, n);
-      const roles = { login: usernameOf(row, n), group: groupOf(found, access), owner };
+      const roles = { login: usernameOf(row, n), group: groupOf(source, access), owner };
       const problem = await excessProblem(inner, roles, access);
       if (problem !== undefined) throw cannotMove(problem);
     }
@@ -206,9 +213,9 @@ async function requireNoExcess(session: Session, found: CatalogEntry): Promise<v
  * already disabled the logins, because the checksum is compared only before that.
  */
 async function currentDigest(step: Step, transfer: TransferRef): Promise<string | null> {
-  const found = await readUnchanged(step, transfer.owner);
-  const { stage } = requireStage(requireOpen(found, transfer), transfer, "accepted", "stopped");
-  return stage === "stopped" ? null : digestOf(await describe(step, found, transfer));
+  const source = await readUnchanged(step, transfer.owner);
+  const { stage } = requireStage(requireOpen(source, transfer), transfer, "accepted", "stopped");
+  return stage === "stopped" ? null : digestOf(await describe(step, source, transfer));
 }
 
 /**
@@ -217,8 +224,8 @@ async function currentDigest(step: Step, transfer: TransferRef): Promise<string 
  */
 async function stopWriters(step: Step, transfer: TransferRef, digest: string | null): Promise<void> {
   const { session } = step;
-  const found = await readUnchanged(step, transfer.owner);
-  const transferState = requireOpen(found, transfer);
+  const source = await readUnchanged(step, transfer.owner);
+  const transferState = requireOpen(source, transfer);
   const move = requireStage(transferState, transfer, "accepted", "stopped");
   if (move.writes !== undefined) return;
   // The applications kept running while the pod started, and the target lacks what they changed outside the dump.
@@ -227,19 +234,19 @@ async function stopWriters(step: Step, transfer: TransferRef, digest: string | n
     const text = "The database's settings, users, grants or extensions changed while the Job was starting";
     throw new ProviderError("busy", text, { code: "SourceChanged" });
   }
-  const { own, users, enabled } = await readLogins(session, found);
+  const { own, users, enabled } = await readLogins(session, source);
   const stopped: Move = { ...move, stage: "stopped", logins: move.logins ?? enabled };
   const stop = [
-    saveTransferState(found, { ...transferState, move: stopped }),
+    saveTransferState(source, { ...transferState, move: stopped }),
     ...enabled.map((name) => allowLogin(name, false)),
   ];
   await force(session, users, stop.join("; "));
   // A client whose login was checked just before can appear a moment later.
   const endSessions = endTenantSessions("", users);
   await session.mutate(`${endSessions}; SELECT pg_sleep(0.05); ${endSessions}`);
-  const writes = await requireQuiet(session, found, own, users);
-  const reader = identifier(copyLoginName(found.key, transfer.owner));
-  const save = saveTransferState(found, { ...transferState, move: { ...stopped, writes } });
+  const writes = await requireQuiet(session, source, own, users);
+  const reader = identifier(copyLoginName(source.key, transfer.owner));
+  const save = saveTransferState(source, { ...transferState, move: { ...stopped, writes } });
   await session.mutate(`${save}; COMMENT ON ROLE ${reader} IS ${startSignal(transfer)}`);
 }
 
@@ -249,49 +256,49 @@ export async function abort(
   transfer: TransferRef,
   mayRetry: boolean,
 ): Promise<TransferOutcome> {
-  const found = await readRecord();
-  const outcome = outcomeOf(found.record, transfer);
+  const source = await readRecord();
+  const outcome = outcomeOf(source.record, transfer);
   if (outcome !== "open") return outcome;
-  const transferState = requireOpen(found, transfer);
+  const transferState = requireOpen(source, transfer);
   const { move, last } = transferState;
   if (mayRetry && move?.stage === "accepted") {
     const aborted = { ...transferState, move: { ...move, digest: undefined } };
-    if (last.attempt <= transfer.attempt) await session.mutate(saveTransferState(found, aborted));
+    if (last.attempt <= transfer.attempt) await session.mutate(saveTransferState(source, aborted));
     return "open";
   }
-  const restarts = await restartLogins(session, found, move?.logins ?? []);
-  await session.mutate([saveRecord(found, withRequestEnded(found.record)), ...restarts].join("; "));
+  const restarts = await restartLogins(session, source, move?.logins ?? []);
+  await session.mutate([saveRecord(source, withRequestEnded(source.record)), ...restarts].join("; "));
   return "aborted";
 }
 
 async function restartLogins(
   session: Session,
-  found: CatalogEntry,
+  source: CatalogEntry,
   stopped: readonly string[],
 ): Promise<string[]> {
   if (stopped.length === 0) return [];
-  await regainRoles(session, found);
-  const { users } = await readLogins(session, found);
+  await regainRoles(session, source);
+  const { users } = await readLogins(session, source);
   return users.filter((name) => stopped.includes(name)).map((name) => allowLogin(name, true));
 }
 
 /** Makes the new database the live one, if the old one is still as it was when it was copied. `address` is the new server's. */
 export async function switchOver(step: Step, transfer: TransferRef, address: string): Promise<void> {
   const { session } = step;
-  const found = await readUnchanged(step, transfer.owner);
-  if (movedTo(found.database) === transfer.target) return;
-  const transferState = requireOpen(found, transfer);
+  const source = await readUnchanged(step, transfer.owner);
+  if (movedTo(source.database) === transfer.target) return;
+  const transferState = requireOpen(source, transfer);
   const move = requireStage(transferState, transfer, "stopped");
-  if (!found.exists) throw cannotMove("Someone dropped the database during the move.");
-  await regainRoles(session, found);
-  const { own, users, enabled } = await readLogins(session, found);
+  if (!source.exists) throw cannotMove("Someone dropped the database during the move.");
+  await regainRoles(session, source);
+  const { own, users, enabled } = await readLogins(session, source);
   if (enabled.length > 0) {
     throw cannotMove(`Someone enabled the login ${enabled[0]} during the move. Move again.`);
   }
   // Sessions are checked first, because one that has ended has also reported its writes.
-  const blocker = await openWrite(session, found, own, users);
+  const blocker = await openWrite(session, source, own, users);
   if (blocker !== undefined) throw new ProviderError("busy", printable(blocker, 512), { code: "InUse" });
-  const { lockout, writes } = await inspectWriters(session, found, own);
+  const { lockout, writes } = await inspectWriters(session, source, own);
   if (lockout !== undefined) throw cannotMove(lockout.message);
   if (writes !== move.writes) {
     throw cannotMove(
@@ -300,35 +307,35 @@ export async function switchOver(step: Step, transfer: TransferRef, address: str
     );
   }
   // Only the loss of its name keeps a superuser's application out.
-  const renaming = isCreatedByOperator(found.key)
+  const renaming = isCreatedByOperator(source.key)
     ? []
-    : await prepareRename(session, found, siblingPrefix(found.key, "moved") + found.row.now.getTime());
-  await closeOld(session, found, {
+    : await prepareRename(session, source, siblingPrefix(source.key, "moved") + source.row.now.getTime());
+  await closeOld(session, source, {
     ...transferState,
     last: { ...transferState.last, outcome: "committed" },
-    move: { to: move.to, stage: "switched", switchedAt: found.row.now.toISOString(), address },
+    move: { to: move.to, stage: "switched", switchedAt: source.row.now.toISOString(), address },
   }, renaming);
 }
 
 /** Throws `rejected` if anyone whom the operator does not stop could write. Returns the count of writes so far. */
 async function requireQuiet(
   session: Session,
-  found: CatalogEntry,
+  source: CatalogEntry,
   own: string[],
   stopped?: string[],
 ): Promise<string> {
-  const blocker = await openWrite(session, found, own, stopped);
+  const blocker = await openWrite(session, source, own, stopped);
   // The advice for a login also ends its sessions, whereas a client whose session alone is ended would reconnect.
-  const { lockout, writes } = await inspectWriters(session, found, own);
+  const { lockout, writes } = await inspectWriters(session, source, own);
   if (lockout !== undefined) throw cannotMove(lockout.message);
   if (blocker !== undefined) throw cannotMove(blocker);
   return writes;
 }
 
 /** Returns the database's `own` roles, those that are for its `users`, and those of them that can log in. */
-async function readLogins(session: Session, found: CatalogEntry) {
-  const own = await ownRoles(session, found.key);
-  const logins = loginNames(found);
+async function readLogins(session: Session, source: CatalogEntry) {
+  const own = await ownRoles(session, source.key);
+  const logins = loginNames(source);
   const users = own.filter(({ name }) => logins.includes(name));
   return {
     own: own.map(({ name }) => name),
@@ -338,9 +345,9 @@ async function readLogins(session: Session, found: CatalogEntry) {
 }
 
 async function readUnchanged(step: Step, uid: string): Promise<Recorded> {
-  const found = await readOwned(step, uid);
-  if (found.conflict !== undefined) throw cannotMove(found.conflict);
-  return found;
+  const source = await readOwned(step, uid);
+  if (source.conflict !== undefined) throw cannotMove(source.conflict);
+  return source;
 }
 
 /** Returns the move. Throws `rejected` unless it is this attempt's, and in one of the stages. */

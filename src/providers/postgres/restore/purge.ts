@@ -12,17 +12,17 @@ import { dropSibling, requireWindowEnded } from "../lifecycle/siblings.ts";
 
 /** Implements `Transfers.purgeReplaced`. */
 export async function purgeReplaced(step: Step, owner: string, name: string): Promise<void> {
-  const found = await readOwned(step, owner);
-  const replaced = replacedOf(found).find((each) => each.name === name);
+  const live = await readOwned(step, owner);
+  const replaced = replacedOf(live).find((each) => each.name === name);
   if (replaced === undefined) return;
-  if (found.conflict !== undefined) throw cannotRestore(found.conflict);
+  if (live.conflict !== undefined) throw cannotRestore(live.conflict);
   if (replaced.windowSeconds === undefined) {
     throw cannotRestore(`The replaced database is kept until someone drops it. See ${DISK_GUIDE}.`);
   }
-  if (!found.exists || Date.parse(withRecreation(found)?.recreatedAt ?? "") >= timeOf(name)) {
+  if (!live.exists || Date.parse(withRecreation(live)?.recreatedAt ?? "") >= timeOf(name)) {
     throw cannotRestore("The replaced database is kept, because the live one has since been dropped.");
   }
   requireWindowEnded(replaced);
-  await regainRoles(step.session, found);
-  await dropSibling(step.session, found, replaced);
+  await regainRoles(step.session, live);
+  await dropSibling(step.session, live, replaced);
 }

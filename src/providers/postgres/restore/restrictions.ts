@@ -33,25 +33,25 @@ ORDER BY step`;
 /** Returns SQL that repeats the live database's restrictions on those objects that the incoming one has too. */
 export async function carryRestrictions(
   session: Session,
-  found: CatalogEntry,
+  live: CatalogEntry,
   roles: readonly string[],
 ): Promise<string[]> {
   const levels = (["ReadWrite", "ReadOnly"] as const).filter((access) =>
-    roles.includes(groupOf(found, access))
+    roles.includes(groupOf(live, access))
   );
-  if (!found.exists || levels.length === 0) return [];
+  if (!live.exists || levels.length === 0) return [];
   const statements: string[] = [];
-  await visit(session, found, async (inner) => {
+  await visit(session, live, async (inner) => {
     for (const access of levels) {
-      const group = groupOf(found, access);
+      const group = groupOf(live, access);
       // A group has nothing if the database was created again.
       if (!await hasGrants(inner, group)) continue;
       const rows = await inner.query<{ statement: string }>(RESTRICTIONS, [group, RIGHTS[access]]);
       for (const { statement } of rows) statements.push(statement);
       // The users have lost their rights, and the statements above repeat that loss. With the older data's default
       // privileges, the warning about it would end although they still cannot read.
-      if (rows.length > 0 && lacksDefaultPrivileges(found.row, group)) {
-        statements.push(...revokeLater(found.owner, group));
+      if (rows.length > 0 && lacksDefaultPrivileges(live.row, group)) {
+        statements.push(...revokeLater(live.owner, group));
       }
     }
   }).catch(ignoreTenantError); // A damaged database is a reason to restore.
@@ -60,5 +60,5 @@ export async function carryRestrictions(
     BEGIN EXECUTE statement;
     EXCEPTION WHEN syntax_error_or_access_rule_violation OR invalid_schema_name OR invalid_grant_operation THEN NULL; END;
   END LOOP; END`;
-  return [asRole(found.owner, `DO ${literal(body)}`)];
+  return [asRole(live.owner, `DO ${literal(body)}`)];
 }

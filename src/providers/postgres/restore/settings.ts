@@ -38,9 +38,9 @@ FROM (SELECT * FROM settings WHERE datname = $1) live
   FULL JOIN (SELECT * FROM settings WHERE datname = $2) incoming USING (setrole, name)
 WHERE live.value IS DISTINCT FROM incoming.value ORDER BY 1, 2 LIMIT ${MAX_CHANGES + 1}`;
 
-async function changesFor(session: Session, found: CatalogEntry, incoming: string | undefined) {
-  const roles = [found.owner, ...(await ownRoles(session, found.key)).map(({ name }) => name)];
-  const changes = await session.query<Change>(CHANGES, [found.name, incoming, roles]);
+async function changesFor(session: Session, live: CatalogEntry, incoming: string | undefined) {
+  const roles = [live.owner, ...(await ownRoles(session, live.key)).map(({ name }) => name)];
+  const changes = await session.query<Change>(CHANGES, [live.name, incoming, roles]);
   if (changes.length <= MAX_CHANGES) return changes;
   throw cannotRestore(`The database has over ${MAX_CHANGES} settings. Reset some first.`);
 }
@@ -66,29 +66,29 @@ function attempt({ owner }: CatalogEntry, database: string, change: Change): str
 /** Returns SQL that carries the settings over, except those that {@linkcode settingNotices} lists. */
 export async function carrySettings(
   session: Session,
-  found: CatalogEntry,
+  live: CatalogEntry,
   incoming: string,
 ): Promise<string> {
-  const blocks = (await changesFor(session, found, incoming)).filter(fits)
-    .map((change) => `BEGIN ${attempt(found, incoming, change)}; EXCEPTION WHEN ${REFUSED} THEN NULL; END;`);
+  const blocks = (await changesFor(session, live, incoming)).filter(fits)
+    .map((change) => `BEGIN ${attempt(live, incoming, change)}; EXCEPTION WHEN ${REFUSED} THEN NULL; END;`);
   return `DO ${literal(`BEGIN ${blocks.join(" ")} END`)}`;
 }
 
 /** Describes the settings that the operator cannot carry over. It tries each, and rolls that back. */
 export async function settingNotices(
   session: Session,
-  found: CatalogEntry,
+  live: CatalogEntry,
   replaced?: string,
 ): Promise<string[]> {
-  const all = await changesFor(session, found, replaced);
+  const all = await changesFor(session, live, replaced);
   const changes = all.filter(fits);
   const tooLong = all.filter((change) => !fits(change)).map(({ role, name }) =>
-    `The setting ${printable(name)} of ${printable(role ?? found.name)} is too long to carry over. ` +
+    `The setting ${printable(name)} of ${printable(role ?? live.name)} is too long to carry over. ` +
     "Set it again afterward."
   );
   if (changes.length === 0) return tooLong;
   const blocks = changes.map((change, n) =>
-    `BEGIN ${attempt(found, replaced ?? found.name, change)}; RAISE 'roll back';
+    `BEGIN ${attempt(live, replaced ?? live.name, change)}; RAISE 'roll back';
     EXCEPTION WHEN raise_exception THEN NULL; WHEN ${REFUSED} THEN refused := refused || ${n}; END;`
   );
   const body = `DECLARE refused int[] := '{}'; BEGIN ${blocks.join(" ")}
@@ -99,20 +99,20 @@ export async function settingNotices(
   );
   return row!.refused.map((n) => changes[n]!).map((change) =>
     `The operator may not carry over the setting ${printable(change.name)}. ` +
-    askToRun(printable(asciiSql(advice(found, change)), 1_024), "after the restore")
+    askToRun(printable(asciiSql(advice(live, change)), 1_024), "after the restore")
   ).concat(tooLong);
 }
 
 /** A custom setting can hold a secret, so its statement reads the value from the replaced database. */
-function advice(found: CatalogEntry, change: Change): string {
+function advice(live: CatalogEntry, change: Change): string {
   const { role, name, value } = change;
   const harmless = name.includes(".") ? /^([\d.]{1,6}|on|off|true|false)$/ : /^[ -~]{0,200}$/;
-  if (value === null || harmless.test(value)) return statement(found.name, change);
+  if (value === null || harmless.test(value)) return statement(live.name, change);
   const read =
     `SELECT substr(s, strpos(s, '=') + 1) FROM pg_db_role_setting, pg_database d, unnest(setconfig) s ` +
-    `WHERE d.oid = setdatabase AND datname ^@ '${siblingPrefix(found.key, "replaced")}' ` +
+    `WHERE d.oid = setdatabase AND datname ^@ '${siblingPrefix(live.key, "replaced")}' ` +
     `AND setrole = ${role === null ? 0 : `${literal(identifier(role))}::regrole`} ` +
     `AND s ^@ ${literal(`${name}=`)} ORDER BY datname DESC LIMIT 1`;
-  const set = literal(`${alter(found.name, role)} SET ${identifier(name)} = `);
+  const set = literal(`${alter(live.name, role)} SET ${identifier(name)} = `);
   return pinnedBlock(`EXECUTE ${set} || quote_literal((${read}))`);
 }

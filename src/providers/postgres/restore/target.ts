@@ -68,14 +68,14 @@ export function restoreTarget(steps: Steps, transfer: TransferRef): Target<Descr
 export function undoTarget(steps: Steps, transfer: TransferRef): Target<undefined> {
   const check: Target<undefined>["check"] = (_, options) =>
     steps.change(transfer.target, options, async (step) => {
-      const found = await readSwappable(step, transfer);
-      const { name } = requireReplaced(found, transfer.source.replaced ?? "");
-      const notices = found.exists ? await settingNotices(step.session, found, name) : [WAS_DROPPED];
-      const warnings = await checkSessions(step.session, found);
+      const live = await readSwappable(step, transfer);
+      const { name } = requireReplaced(live, transfer.source.replaced ?? "");
+      const notices = live.exists ? await settingNotices(step.session, live, name) : [WAS_DROPPED];
+      const warnings = await checkSessions(step.session, live);
       return {
-        generation: generationOf(found.record),
+        generation: generationOf(live.record),
         notices: [...notices, ...warnings],
-        ...changed(await listInLive(step, found, readOwnTypes)),
+        ...changed(await listInLive(step, live, readOwnTypes)),
       };
     });
   return { ...swapping(steps, transfer), check, prepare: (source, _, options) => check(source, options) };
@@ -93,14 +93,14 @@ function swapping({ read, change }: Steps, transfer: TransferRef): Omit<Target, 
       }),
     commit: (windowSeconds, options) =>
       change(id, options, async (step) => {
-        const found = await readLive(step, transfer);
-        if (outcomeOf(found.record, transfer) === "committed") return;
-        requireOpen(found, transfer);
-        await requireSwappable(step.session, found);
-        if (found.row.limit === HALF_DROPPED && found.standing === "ours") {
-          await dropSibling(step.session, found, { name: found.name, limit: HALF_DROPPED });
+        const live = await readLive(step, transfer);
+        if (outcomeOf(live.record, transfer) === "committed") return;
+        requireOpen(live, transfer);
+        await requireSwappable(step.session, live);
+        if (live.row.limit === HALF_DROPPED && live.standing === "ours") {
+          await dropSibling(step.session, live, { name: live.name, limit: HALF_DROPPED });
         }
-        await swap(step.session, found, transfer, windowSeconds);
+        await swap(step.session, live, transfer, windowSeconds);
       }),
     abort: (mayRetry, options) => change(id, options, (step) => abort(step, transfer, mayRetry)),
     finish: () => Promise.resolve(),
@@ -110,34 +110,34 @@ function swapping({ read, change }: Steps, transfer: TransferRef): Omit<Target, 
 
 /** Reads the live database. One whose DROP was interrupted has no data left, and counts as dropped. */
 async function readLive(step: Step, { owner }: TransferRef): Promise<Recorded> {
-  const found = await readOwned(step, owner);
-  return found.row.limit === HALF_DROPPED ? { ...found, exists: false } : found;
+  const live = await readOwned(step, owner);
+  return live.row.limit === HALF_DROPPED ? { ...live, exists: false } : live;
 }
 
 async function readSwappable(step: Step, transfer: TransferRef): Promise<Recorded> {
-  const found = await readLive(step, transfer);
-  await requireSwappable(step.session, found);
-  return found;
+  const live = await readLive(step, transfer);
+  await requireSwappable(step.session, live);
+  return live;
 }
 
 /** Describes what the live database has, and will lack. Throws `rejected` if that includes row-level security. */
 async function losses(
   step: Step,
   transfer: TransferRef,
-  found: Recorded,
+  live: Recorded,
   source: Description,
 ): Promise<string[]> {
-  if (!found.exists) return [WAS_DROPPED];
+  if (!live.exists) return [WAS_DROPPED];
   const { session } = step;
   // The source can have these objects without saying so, if an earlier load has already changed their owners.
-  const limited = await listInLive(step, found, readLimitedObjects);
+  const limited = await listInLive(step, live, readLimitedObjects);
   requireSameOwners(limited, transfer, "live database");
   const unlisted = limited.filter(({ name }) => !source.limitedObjects.some((each) => each.name === name));
   return [
     ...ownerChangeNotices(unlisted),
-    ...await lossNotices(session, found, source),
-    ...lastPlaceNotices(found),
-    ...await settingNotices(session, found),
+    ...await lossNotices(session, live, source),
+    ...lastPlaceNotices(live),
+    ...await settingNotices(session, live),
   ];
 }
 
@@ -148,12 +148,12 @@ function changed(types: readonly string[]): { changedTypes?: readonly string[] }
 /** Returns what `list` finds in the live database, or nothing if that is missing or unreadable. */
 async function listInLive<T>(
   { session }: Step,
-  found: Recorded,
+  live: Recorded,
   list: (inner: Session) => Promise<T[]>,
 ): Promise<T[]> {
-  if (!found.exists) return [];
+  if (!live.exists) return [];
   try {
-    return await visit(session, found, list);
+    return await visit(session, live, list);
   } catch (error) {
     ignoreTenantError(error); // A damaged database is a reason to restore or to undo.
     return [];
@@ -161,13 +161,13 @@ async function listInLive<T>(
 }
 
 async function check(step: Step, transfer: TransferRef, source: Description) {
-  const found = await readSwappable(step, transfer);
-  requireFillable(found, source);
-  const warnings = await checkSessions(step.session, found);
-  const lost = await losses(step, transfer, found, source);
+  const live = await readSwappable(step, transfer);
+  requireFillable(live, source);
+  const warnings = await checkSessions(step.session, live);
+  const lost = await losses(step, transfer, live, source);
   return {
-    generation: generationOf(found.record),
-    notices: [...lost, ...await tryStaging(step, found, source), ...warnings],
+    generation: generationOf(live.record),
+    notices: [...lost, ...await tryStaging(step, live, source), ...warnings],
     ...changed(source.types),
   };
 }
@@ -175,52 +175,52 @@ async function check(step: Step, transfer: TransferRef, source: Description) {
 /** Tries an empty staging database, because the operator cannot look into a template. Returns its notices. */
 export async function tryStaging(
   step: Step,
-  found: Recorded,
+  live: Recorded,
   source: Description,
 ): Promise<readonly string[]> {
   try {
-    return (await makeStaging(step, found, newSiblingName(found.row, "staging"), source)).notices;
+    return (await makeStaging(step, live, newSiblingName(live.row, "staging"), source)).notices;
   } finally {
-    await dropStaging(step.session, await step.readRecord(), found.record.transfers?.staging?.name);
+    await dropStaging(step.session, await step.readRecord(), live.record.transfers?.staging?.name);
   }
 }
 
 async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin, source: OpenedDatabase) {
   const { session } = step;
-  const found = await readLive(step, transfer);
-  const transferState = withAttempt(found, transfer);
-  await requireSwappable(session, found);
-  requireFillable(found, source);
-  const lost = await losses(step, transfer, found, source);
-  const { program, notices } = await prepareStaging(step, found, transferState, login, source);
+  const live = await readLive(step, transfer);
+  const transferState = withAttempt(live, transfer);
+  await requireSwappable(session, live);
+  requireFillable(live, source);
+  const lost = await losses(step, transfer, live, source);
+  const { program, notices } = await prepareStaging(step, live, transferState, login, source);
   return { program, notices: [...lost, ...notices] };
 }
 
 /** Makes a staging database and its login, saves `transferState` with them, and returns the program that fills it. */
 export async function prepareStaging(
   step: Step,
-  found: Recorded,
+  live: Recorded,
   transferState: TransferState,
   login: TemporaryLogin,
   source: OpenedDatabase,
 ) {
   const { server, session } = step;
-  const name = newSiblingName(found.row, "staging");
-  await session.mutate(saveTransferState(found, { ...transferState, staging: { name } }));
-  await removeStaging(step, found);
-  const { notices, ...plan } = await makeStaging(step, found, name, source);
+  const name = newSiblingName(live.row, "staging");
+  await session.mutate(saveTransferState(live, { ...transferState, staging: { name } }));
+  await removeStaging(step, live);
+  const { notices, ...plan } = await makeStaging(step, live, name, source);
   // The owner of a dropped import could not be checked until it had a database.
-  if (!found.exists) await requireConfinedIfNew(session, { ...found, name });
-  found = await step.readRecord();
-  const instance = siblingsOf(found.row, "staging").find((each) => each.name === name)?.instance;
-  const settings = settingsFor(source, found.owner).wanted;
+  if (!live.exists) await requireConfinedIfNew(session, { ...live, name });
+  live = await step.readRecord();
+  const instance = siblingsOf(live.row, "staging").find((each) => each.name === name)?.instance;
+  const settings = settingsFor(source, live.owner).wanted;
   const target = await admit(
     step,
-    { ...found, name },
+    { ...live, name },
     FILLER,
     login,
-    grantConnect(found.owner, name, copyLoginName(found.key, FILLER)),
-    saveTransferState(found, { ...transferState, staging: { name, instance, settings } }),
+    grantConnect(live.owner, name, copyLoginName(live.key, FILLER)),
+    saveTransferState(live, { ...transferState, staging: { name, instance, settings } }),
   );
   const program = copyProgram({ ...plan, source: source.connection, target }, server.parameters.jobImage);
   return { program, notices };
@@ -231,30 +231,30 @@ async function abort(
   transfer: TransferRef,
   mayRetry: boolean,
 ): Promise<TransferOutcome> {
-  const found = await readRecord();
-  const outcome = outcomeOf(found.record, transfer);
+  const live = await readRecord();
+  const outcome = outcomeOf(live.record, transfer);
   if (outcome !== "open") return outcome;
   if (!mayRetry) {
-    await session.mutate(saveRecord(found, withRequestEnded(found.record)));
+    await session.mutate(saveRecord(live, withRequestEnded(live.record)));
     return "aborted";
   }
   // The swap accepts only the staging database that the record names.
-  const transferState = requireOpen(found, transfer);
+  const transferState = requireOpen(live, transfer);
   if (transferState.last.attempt <= transfer.attempt) {
-    await session.mutate(saveTransferState(found, { ...transferState, staging: undefined }));
+    await session.mutate(saveTransferState(live, { ...transferState, staging: undefined }));
   }
   return "open";
 }
 
 /** Removes the staging database and its login, unless an attempt can still commit. */
 export async function discardStaging(step: Step): Promise<void> {
-  const found = await step.readRecord();
-  const { transfers } = found.record;
+  const live = await step.readRecord();
+  const { transfers } = live.record;
   if (transfers?.last.outcome === "open" && transfers.staging !== undefined) return;
   if (transfers?.move !== undefined && transfers.move.stage !== "retired") return;
   if (transfers?.move?.reopening !== undefined) return;
-  await regainRoles(step.session, found);
-  await removeStaging(step, found);
+  await regainRoles(step.session, live);
+  await removeStaging(step, live);
   if (transfers?.staging === undefined) return;
-  await step.session.mutate(saveTransferState(found, { ...transfers, staging: undefined }));
+  await step.session.mutate(saveTransferState(live, { ...transfers, staging: undefined }));
 }
