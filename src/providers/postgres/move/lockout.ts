@@ -107,46 +107,59 @@ export async function lockoutAdvice(
     isImport,
     definers.map((each) => each.owner),
   ]);
+
   const cause = `Logins that the operator cannot stop could write during the move: ${listed(logins)}.`;
-  const neighbor = all.find(({ isRevocable, isTenant }) => !isRevocable && isTenant);
-  if (neighbor !== undefined) {
-    return {
-      message:
-        `${cause} As the main user, revoke the privileges of ${neighbor.login}, which is another resource's login.`,
-    };
-  }
-  const shared = all.find(({ isRevocable, elsewhere }) => !isRevocable && elsewhere !== null);
-  if (isImport && shared !== undefined) {
-    const fix = shared.servesCode
-      ? `Its views, routines or tables need its membership, so ask an administrator to give them to ${owner}.`
-      : "Ask an administrator to give the applications there another login, and then to disable this one.";
-    return {
-      message:
-        `${cause} Only NOLOGIN keeps ${shared.login} out, but it also uses database ${shared.elsewhere}. ${fix}`,
-    };
-  }
+  const refusal = whyNoSql(all, owner, isImport);
+  if (refusal !== undefined) return { message: `${cause} ${refusal}` };
+
   const caveat = isImport
     ? "The SQL below takes their access away, so first give their applications a connection Secret."
     : "The SQL below takes their access away. See docs/reference/postgres.md#other-logins-that-write.";
-  // A message that is cut would lose the way back. An import's also needs room for the new server's roles.
+  // An import's message also needs room for the new server's roles.
   const room = isImport ? MAX_REFUSAL - 1_000 : MAX_REFUSAL;
+  return adviceThatFits(found, all, `${cause} ${caveat}`, room);
+}
+
+/**
+ * Returns what to do instead, if the SQL would disable another resource's login, or one that an import shares with another database.
+ * `NOLOGIN` applies to the whole server, so a tenant could otherwise get a neighbor's login disabled by granting it access.
+ */
+function whyNoSql(all: readonly Access[], owner: string, isImport: boolean): string | undefined {
+  const toDisable = all.filter(({ isRevocable }) => !isRevocable);
+  const neighbor = toDisable.find(({ isTenant }) => isTenant);
+  if (neighbor !== undefined) {
+    return `As the main user, revoke the privileges of ${neighbor.login}, which is another resource's login.`;
+  }
+
+  const shared = toDisable.find(({ elsewhere }) => elsewhere !== null);
+  if (!isImport || shared === undefined) return undefined;
+  const fix = shared.servesCode
+    ? `Its views, routines or tables need its membership, so ask an administrator to give them to ${owner}.`
+    : "Ask an administrator to give the applications there another login, and then to disable this one.";
+  return `Only NOLOGIN keeps ${shared.login} out, but it also uses database ${shared.elsewhere}. ${fix}`;
+}
+
+/**
+ * Returns the advice for only some of the logins, if that for all of them is longer than `room`. The SQL that lets them
+ * in again comes last, so a message that is cut would lose the way back.
+ */
+function adviceThatFits(
+  found: CatalogEntry,
+  all: readonly Access[],
+  opening: string,
+  room: number,
+): LockoutAdvice {
   for (let count = all.length;; count = Math.floor(count * 0.9)) {
     const part = count < all.length ? ` This covers ${count} of them, and the next refusal covers more.` : "";
     const { message, fix } = advice(found, all.slice(0, count));
-    const text = `${cause} ${caveat}${part} ${message}`;
+    const text = `${opening}${part} ${message}`;
     if (text.length <= room || count <= 1) return { message: text, fix };
   }
 }
 
+/** Explains the SQL for these logins twice: in the refusal's message, and in the `effect` of its fix. */
 function advice(found: CatalogEntry, all: readonly Access[]): Required<LockoutAdvice> {
-  const disabled = all.filter(({ isRevocable }) => !isRevocable).map(({ login }) => login);
-  const { revokes } = changesOf(found, all.filter(({ isRevocable }) => isRevocable));
-  // A membership that stays for views or routines does not move, so the new server needs it too.
-  const { grants } = changesOf(found, all.filter(({ isRevocable, servesCode }) => isRevocable || servesCode));
-  const alter = (option: string) => disabled.map((login) => `ALTER ROLE ${identifier(login)} ${option}`);
-  // A client could reconnect if its session ended before the commit.
-  const close = ["BEGIN", ...alter("NOLOGIN"), ...revokes, "COMMIT", endSessions(found, disabled)];
-  const sql = asciiSql(close.join("; "));
+  const { sql, disabled, revokes, grants, enables } = statementsFor(found, all);
   const undo = (statements: readonly string[], where: string) =>
     statements.length === 0 ? [] : [`To undo that, run (${where}): ${asciiSql(statements.join("; "))};`];
   const sideEffects = [
@@ -157,13 +170,30 @@ function advice(found: CatalogEntry, all: readonly Access[]): Required<LockoutAd
     sideEffects,
     askToRun(sql, "on the old server, in the database postgres"),
     ...undo(grants, "on the new server after the move, or on the old one if the database stays"),
-    ...undo(alter("LOGIN"), "on the old server, once nothing writes to the old database"),
+    ...undo(enables, "on the old server, once nothing writes to the old database"),
   ].join(" ");
+
   const logins = all.map(({ login }) => login).join(", ");
-  const reversal = asciiSql([...grants, ...alter("LOGIN")].join("; "));
+  const reversal = asciiSql([...grants, ...enables].join("; "));
   const effect =
     `This keeps ${logins} out of ${found.name}. ${sideEffects} If the database stays, this undoes it: ${reversal};`;
   return { message, fix: { effect, sql } };
+}
+
+/**
+ * Returns the `sql` that keeps these logins out, and the `grants` and `enables` that undo it. Those are separate because
+ * after a move, the grants are needed on the new server, while the `disabled` logins are on the old one.
+ */
+function statementsFor(found: CatalogEntry, all: readonly Access[]) {
+  const disabled = all.filter(({ isRevocable }) => !isRevocable).map(({ login }) => login);
+  const { revokes } = changesOf(found, all.filter(({ isRevocable }) => isRevocable));
+  // A membership that stays for views or routines does not move, so the new server needs it too.
+  const { grants } = changesOf(found, all.filter(({ isRevocable, servesCode }) => isRevocable || servesCode));
+
+  const alter = (option: string) => disabled.map((login) => `ALTER ROLE ${identifier(login)} ${option}`);
+  // A client could reconnect if its session ended before the commit.
+  const close = ["BEGIN", ...alter("NOLOGIN"), ...revokes, "COMMIT", endSessions(found, disabled)];
+  return { sql: asciiSql(close.join("; ")), disabled, revokes, grants, enables: alter("LOGIN") };
 }
 
 /** The owner's role is set because a `REVOKE` by an administrator who is no superuser would only warn. */
