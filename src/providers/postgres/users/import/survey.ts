@@ -121,23 +121,56 @@ export async function surveyImport(inner: Session, operator: string): Promise<Im
     ...holdingsOf(objects.filter(({ owner }) => owner === role.name), database),
     isApplication: application.includes(role.name),
   }));
-  const handed = judged.filter(({ isApplication }) => isApplication).flatMap(({ movable }) => movable);
-  const limitsApplication = ({ isSecured, owner }: ObjectGroup) =>
-    isSecured && owner !== database.owner && application.includes(owner);
-  const obstacles = objects.filter((group) => !handed.includes(group))
-    .filter((group) => runsAsAdministrator(group) || limitsApplication(group));
 
-  const keptIds = judged.flatMap(({ kept }) => kept).flatMap(({ ids }) => ids);
+  const obstacles = obstaclesAmong(objects, judged, database);
+  const holders = await readHolders(inner, judged, database);
+  const strangers = await readStrangers(inner, objects, application);
+  return { ...database, holders, obstacles, strangers };
+}
+
+/** A holder whose objects are divided into those that it keeps and those that can go to the owner role. */
+type JudgedRole = Omit<Holder, "canActAsOwner">;
+
+/**
+ * Returns the {@linkcode Survey.obstacles}. Only an object that keeps its owner can be one. For example, the tenant
+ * could run its own code as a superuser through a `SECURITY DEFINER` routine that the superuser still owns.
+ */
+function obstaclesAmong(
+  objects: readonly ObjectGroup[],
+  roles: readonly JudgedRole[],
+  database: DatabaseRow,
+): ObjectGroup[] {
+  const application = roles.filter(({ isApplication }) => isApplication);
+  const handed = application.flatMap(({ movable }) => movable);
+  const limitsApplication = ({ isSecured, owner }: ObjectGroup) =>
+    isSecured && owner !== database.owner && application.some(({ name }) => name === owner);
+  return objects.filter((group) => !handed.includes(group))
+    .filter((group) => runsAsAdministrator(group) || limitsApplication(group));
+}
+
+/**
+ * Adds whether each role's sessions can act as the owner role. That depends on which objects keep their owners, because
+ * an old login that acts as the owner would lose its own rights on them.
+ */
+async function readHolders(
+  inner: Session,
+  roles: readonly JudgedRole[],
+  database: DatabaseRow,
+): Promise<Holder[]> {
+  const keptIds = roles.flatMap(({ kept }) => kept).flatMap(({ ids }) => ids);
   const sessions = await inner.query<SessionFacts & { name: string }>(SESSIONS, [keptIds]);
-  const holders = judged.map((role) => ({
+  return roles.map((role) => ({
     ...role,
     canActAsOwner: sessions.some((facts) => facts.name === role.name && canActAsOwner(facts, database)),
   }));
+}
 
+/**
+ * Reads the {@linkcode Survey.strangers}. Someone else may have left a function or a view in the database before its
+ * import. The application could run that code, so the advice names its author.
+ */
+function readStrangers(inner: Session, objects: readonly ObjectGroup[], application: readonly string[]) {
   const ofGuests = objects.filter(({ owner }) => !application.includes(owner));
-  const authors = ofGuests.filter(({ type }) => type === "function" || type === "view").map(({ owner }) =>
-    owner
-  );
-  const strangers = await inner.query<{ name: string }>(NON_MEMBERS, [authors]);
-  return { ...database, holders, obstacles, strangers };
+  const code = ofGuests.filter(({ type }) => type === "function" || type === "view");
+  return inner.query<{ name: string }>(NON_MEMBERS, [code.map(({ owner }) => owner)]);
 }
