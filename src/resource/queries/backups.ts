@@ -41,6 +41,7 @@ import {
   hasPassed,
   isBackupOf,
   predatesRecovery,
+  type Retention,
   trialKindOf,
 } from "../model/backups.ts";
 import { monthlyBackups, type MonthlyChoice } from "../model/monthly_backups.ts";
@@ -122,17 +123,10 @@ export interface BackupFacts {
   readonly trialKind: TrialKind | undefined;
 }
 
-/** Returns `undefined` like {@linkcode backupsOf}. It ignores a backup that a wrong clock has dated in the future. */
+/** Returns `undefined` like {@linkcode backupsOf}. */
 export function backupFacts(ctx: Context): BackupFacts | undefined {
-  const { object, view: { backups, wallNow } } = ctx;
-  const { start } = ownTimeline(ctx);
-  // A database that was recovered or taken over must prove its own backups.
-  const own = backupsOf(ctx)?.filter((each) => !predatesRecovery(each, presentDatabase(ctx))).filter((
-    { database, dataTime },
-  ) =>
-    isSameDatabase(firstIdOf(database), recordedFirstId(object)) &&
-    timelineOf(database).start === start && hasPassed(dataTime, wallNow)
-  );
+  const { backups } = ctx.view;
+  const own = ownBackups(ctx);
   if (own === undefined || backups === undefined) return undefined;
   const scheduled = own.filter(wasScheduled);
   const tried = own.filter((each): each is TriedBackup => each.trial !== undefined);
@@ -147,6 +141,19 @@ export function backupFacts(ctx: Context): BackupFacts | undefined {
   };
 }
 
+/**
+ * Returns the backups that show whether the current database is protected. A database that was recovered or taken over
+ * must prove its own backups. A backup that a wrong clock has dated in the future does not count either.
+ */
+function ownBackups(ctx: Context): Backup[] | undefined {
+  const { start } = ownTimeline(ctx);
+  return backupsOf(ctx)
+    ?.filter((each) => !predatesRecovery(each, presentDatabase(ctx)))
+    .filter(({ database }) => isSameDatabase(firstIdOf(database), recordedFirstId(ctx.object)))
+    .filter(({ database }) => timelineOf(database).start === start)
+    .filter(({ dataTime }) => hasPassed(dataTime, ctx.view.wallNow));
+}
+
 /** Returns whether the class is unknown for now, so that the status must keep what it says about backups. */
 function isClassUnknown({ view }: Context): boolean {
   return view.class.loading === true || view.class.missing !== undefined;
@@ -158,43 +165,55 @@ export function backupsStatus(ctx: Context): readonly ListedPoint[] {
   if (isObserveOnly(object) || (view.backups === undefined && !isClassUnknown(ctx))) return [];
   const backups = backupsOf(ctx);
   if (backups === undefined) return pointsByPlace(object.status).backups;
-  const outlooks = outlooksOf(ctx, backups);
 
+  const outlooks = outlooksOf(ctx, backups);
+  const listed = chooseListed(backups, outlooks);
+  const strays = ofOtherTimelines(ctx, backups);
+  return listed.map((backup) => asListedPoint(ctx, backup, outlooks.get(backup), strays.includes(backup)));
+}
+
+/** Chooses the backups to list, oldest first. The bucket can hold more than the status has room for. */
+function chooseListed(backups: readonly Backup[], outlooks: ReadonlyMap<Backup, Outlook>): Backup[] {
   // Years of monthly backups must not hide the requested backup from before a bad release.
   const requestedPlaces = Math.min(
     backups.filter((each) => !wasScheduled(each)).length,
     MAX_REQUESTED_BACKUPS,
   );
   const monthlyPlaces = MAX_LISTED_BACKUPS - RECENT_PLACES - requestedPlaces;
+
   // Frequent scheduled backups must not hide those that are monthly, were requested, or have no expiry.
   const monthly = backups.filter((each) => outlooks.get(each)?.monthly).slice(0, monthlyPlaces);
   const notable = backups.filter((each) => !wasScheduled(each) || outlooks.get(each)?.expiresAt === NEVER);
   const byPriority = new Set([...monthly, ...notable, ...backups]);
-  const listed = [...byPriority].slice(0, MAX_LISTED_BACKUPS).sort(newestFirst).reverse();
+  return [...byPriority].slice(0, MAX_LISTED_BACKUPS).sort(newestFirst).reverse();
+}
 
-  const strays = ofOtherTimelines(ctx, backups);
-  return listed.map((backup) => {
-    const { id, database, dataTime, digests, trial } = backup;
-    const outlook = outlooks.get(backup);
-    const expiresAt = Math.max(outlook?.expiresAt ?? NEVER, Date.parse(dataTime));
-    return {
-      name: BACKUP_PREFIX + id,
-      kind: "Backup",
-      providerId: firstIdOf(database),
-      dataTime: rfc3339(Date.parse(dataTime)),
-      bytes: digests.dump.bytes,
-      ...(!wasScheduled(backup) && { requested: true }),
-      ...(outlook?.monthly === "final" && { monthly: true }),
-      ...(strays.includes(backup) && { otherTimeline: true }),
-      ...(!hasData(backup) && { empty: true }),
-      ...(expiresAt !== NEVER && isSweptHere(ctx, backup) && { expiresAt: rfc3339(expiresAt) }),
-      ...(trial &&
-        {
-          trial: trial.kind,
-          [isVerified(backup) ? "verifiedAt" : "trialFailedAt"]: rfc3339(Date.parse(trial.time)),
-        }),
-    };
-  });
+/** Returns a backup's entry in the status. A backup that this class will not remove, such as another cluster's, shows no expiry. */
+function asListedPoint(
+  ctx: Context,
+  backup: Backup,
+  outlook: Outlook | undefined,
+  isOfOtherTimeline: boolean,
+): ListedPoint {
+  const { id, database, dataTime, digests, trial } = backup;
+  const expiresAt = Math.max(outlook?.expiresAt ?? NEVER, Date.parse(dataTime));
+  return {
+    name: BACKUP_PREFIX + id,
+    kind: "Backup",
+    providerId: firstIdOf(database),
+    dataTime: rfc3339(Date.parse(dataTime)),
+    bytes: digests.dump.bytes,
+    ...(!wasScheduled(backup) && { requested: true }),
+    ...(outlook?.monthly === "final" && { monthly: true }),
+    ...(isOfOtherTimeline && { otherTimeline: true }),
+    ...(!hasData(backup) && { empty: true }),
+    ...(expiresAt !== NEVER && isSweptHere(ctx, backup) && { expiresAt: rfc3339(expiresAt) }),
+    ...(trial &&
+      {
+        trial: trial.kind,
+        [isVerified(backup) ? "verifiedAt" : "trialFailedAt"]: rfc3339(Date.parse(trial.time)),
+      }),
+  };
 }
 
 /** Returns the backups outside the history of the resource's timeline or, for another database, of its latest. */
@@ -229,6 +248,7 @@ interface Outlook {
   readonly monthly: MonthlyChoice | undefined;
 }
 
+/** Returns how long each backup stays. Those of earlier databases with the resource's name expire separately. */
 function outlooksOf(ctx: Context, backups: readonly Backup[]): Map<Backup, Outlook> {
   const { object, view } = ctx;
   if (view.backups === undefined) return new Map();
@@ -243,14 +263,22 @@ function outlooksOf(ctx: Context, backups: readonly Backup[]): Map<Backup, Outlo
       keepsLast: key === ownKey ? backupPolicyOf(object) === "Scheduled" : ended.length === 0,
       ended,
     };
-    const choices = monthlyBackups(group, retention);
-    return [...expiryTimes(group, retention)].map(([backup, time]) => {
-      const monthly = choices.get(backup);
-      const mayGoSooner = monthly === "provisional" && time !== NEVER;
-      const expiresAt = mayGoSooner ? Date.parse(backup.dataTime) + settings.monthlyAfterMs! : time;
-      return [backup, { expiresAt, monthly }] as const;
-    });
+    return outlooksUnder(retention, group);
   }));
+}
+
+/**
+ * Returns how long the backups of one database stay. A later backup or trial can still replace a provisional monthly
+ * backup, so the status must not promise that it stays as long as a final one.
+ */
+function outlooksUnder(retention: Retention, backups: readonly Backup[]): [Backup, Outlook][] {
+  const choices = monthlyBackups(backups, retention);
+  return [...expiryTimes(backups, retention)].map(([backup, time]) => {
+    const monthly = choices.get(backup);
+    const mayGoSooner = monthly === "provisional" && time !== NEVER;
+    const expiresAt = mayGoSooner ? Date.parse(backup.dataTime) + retention.settings.monthlyAfterMs! : time;
+    return [backup, { expiresAt, monthly }];
+  });
 }
 
 /** Returns whether dropping the database must wait for the bucket, which may need an end marker. */
