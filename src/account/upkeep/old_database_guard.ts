@@ -36,10 +36,16 @@ export interface OldDatabaseGuardOptions {
   readonly stopped: AbortSignal;
 }
 
+/** The database that took an old one's place, and the move or recovery with which it did. */
+interface Successor {
+  readonly id: string;
+  readonly completedMove: CompletedMove;
+}
+
 /** An old database that may be open. Without a `successor`, only its own record or a status shows that it has moved. */
 interface Suspect {
   readonly old: Database;
-  readonly successor?: { readonly id: string; readonly completedMove: CompletedMove } | undefined;
+  readonly successor?: Successor | undefined;
   readonly resource: ExternalDatabase | undefined;
 }
 
@@ -78,55 +84,84 @@ export class OldDatabaseGuard implements PollConsumer {
     return isOpen(old) || (old.state === "Locked" && hasReturned(inventory, old, scope));
   }
 
+  /** Returns `undefined` if nothing shows that the database has moved, or if a move or a recovery is still running. */
   #suspect(old: Database, byUid: ReadonlyMap<string, ExternalDatabase>): Suspect | undefined {
     const next = successorOf(this.options.inventory, old);
     const completedMove = next && completedMoveAfter(old, next, this.options.scope);
-    const resource = byUid.get((completedMove && next ? next : old).tags[TAG.uid] ?? "");
-    if (resource !== undefined && changesServer(openTransfer(resource)?.kind)) return undefined;
-    if (completedMove && next) return { old, successor: { id: next.id, completedMove }, resource };
-    if (old.transfers?.move?.stage === "switched") return undefined;
-    const hasMoved = resource !== undefined && resource.status?.providerId !== old.id &&
-      recordsDatabase(resource, old) && isOriginal(old) === true;
-    return hasMoved || isLeftBehind(old) ? { old, resource } : undefined;
+    const hasSuccessor = next !== undefined && completedMove !== undefined;
+    const resource = byUid.get((hasSuccessor ? next : old).tags[TAG.uid] ?? "");
+
+    const isChangingServer = resource !== undefined && changesServer(openTransfer(resource)?.kind);
+    if (isChangingServer) return undefined;
+    if (hasSuccessor) return { old, successor: { id: next.id, completedMove }, resource };
+    return seemsMoved(old, resource) ? { old, resource } : undefined;
   }
 
   /** Returns what was done, or `undefined` if the list was out of date. */
   async #close({ old: { id }, successor, resource }: Suspect): Promise<string | undefined> {
-    const { client, resources, servers, stopped } = this.options;
+    const { client, resources, stopped } = this.options;
     const how = { priority: "poll", context: { signal: stopped }, precondition: () => {} } as const;
     const read = async (id: string) => (await client.get(id, how.priority, how.context)).value;
     const old = await read(id);
     if (!this.#mayNeedRetiring(old)) return undefined;
+
+    // Without a successor that has the data, the old database may be the only copy.
     const next = successor && await read(successor.id);
-    if (
-      successor === undefined || next === undefined || !hasData(next, successor.completedMove)
-    ) {
+    if (successor === undefined || next === undefined || !hasData(next, successor.completedMove)) {
       return `It stays open, because the database that took its place is not seen in service. ${KEEP_OUT}`;
     }
-    const user = [...resources.all()].find((each) => each.status?.providerId === id && !isObserveOnly(each));
-    if (user !== undefined || (resource && (specOf(resource).paused || isObserveOnly(resource)))) {
+    if (this.#mustStayOpen(id, resource)) {
       const nextId = quote(next.id);
       return `It stays open, because a resource uses it, is paused or is ObserveOnly. Database ${nextId} is in service too. ${KEEP_OUT}`;
     }
-    const request = {
-      owner: old.tags[TAG.uid] ?? "",
-      completedMove: successor.completedMove,
-      to: next.id,
-      address: servers.servers?.find(({ identity }) => identity === serverOf(next.id))?.address,
-      // A lost database has the only copy of the writes since its last backup.
-      windowSeconds: successor.completedMove.isRecovery
-        ? undefined
-        : resource && replacedWindowSeconds(resource),
-    };
+
+    const request = this.#retireRequest(old, { ...successor, id: next.id }, resource);
     await client.transfer(id, (transfers, o) => transfers.retire(id, request, o), how);
     await read(id); // This updates the inventory.
     resources.resync("all");
     return `The operator has locked it, because ${quote(next.id)} has taken its place. ` +
       "Anything that was written to it meanwhile stays there, in a restore point.";
   }
+
+  /**
+   * Returns whether a resource rules out the lock. One may still manage the old database, and its application would lose
+   * access. Or the `resource` that moved is paused or ObserveOnly, and so allows no changes.
+   */
+  #mustStayOpen(oldId: string, resource: ExternalDatabase | undefined): boolean {
+    const all = [...this.options.resources.all()];
+    if (all.some((each) => each.status?.providerId === oldId && !isObserveOnly(each))) return true;
+    return resource !== undefined && (specOf(resource).paused || isObserveOnly(resource));
+  }
+
+  /** Returns the request that locks the old database. It describes the move, which a restored record may not know of. */
+  #retireRequest(old: Database, successor: Successor, resource: ExternalDatabase | undefined) {
+    const { servers } = this.options;
+    return {
+      owner: old.tags[TAG.uid] ?? "",
+      completedMove: successor.completedMove,
+      to: successor.id,
+      address: servers.servers?.find(({ identity }) => identity === serverOf(successor.id))?.address,
+      // A lost database has the only copy of the writes since its last backup.
+      windowSeconds: successor.completedMove.isRecovery
+        ? undefined
+        : resource && replacedWindowSeconds(resource),
+    };
+  }
 }
 
 const KEEP_OUT = "Make sure that no application writes to it by mistake.";
+
+/**
+ * Returns whether a database has moved although no successor is seen, as when the new server does not answer. Either its
+ * own record says so, or its resource now has the same database under another ID.
+ */
+function seemsMoved(old: Database, resource: ExternalDatabase | undefined): boolean {
+  const isStillMoving = old.transfers?.move?.stage === "switched";
+  if (isStillMoving) return false;
+  const hasOtherId = resource !== undefined && resource.status?.providerId !== old.id &&
+    recordsDatabase(resource, old);
+  return (hasOtherId && isOriginal(old) === true) || isLeftBehind(old);
+}
 
 /**
  * Returns whether the successor still has its data. After a recovery, a locked successor counts too, because
