@@ -201,7 +201,7 @@ Deno.test("The demo", async (t) => {
     const before = await id();
     await assertRejects(() => tool(runCrash)("shop/analytics"), Error, "shop/analytics");
     await tool(runCrash)("analytics");
-    await demo.line((line) => /ActorCrashed.*analytics/.test(line));
+    await demo.line((line) => /analytics.*ActorCrashed/.test(line));
     await kubectl("wait edb/analytics --for=condition=Ready");
     assertEquals(await id(), before);
   });

@@ -132,7 +132,7 @@ export async function surveyImport(inner: Session, operator: string): Promise<Im
 type JudgedRole = Omit<Holder, "canActAsOwner">;
 
 /**
- * Returns the {@linkcode Survey.obstacles}. Only an object that keeps its owner can be one. For example, the tenant
+ * Returns the {@linkcode ImportSurvey.obstacles}. Only an object that keeps its owner can be one. For example, the tenant
  * could run its own code as a superuser through a `SECURITY DEFINER` routine that the superuser still owns.
  */
 function obstaclesAmong(
@@ -166,7 +166,7 @@ async function readHolders(
 }
 
 /**
- * Reads the {@linkcode Survey.strangers}. Someone else may have left a function or a view in the database before its
+ * Reads the {@linkcode ImportSurvey.strangers}. Someone else may have left a function or a view in the database before its
  * import. The application could run that code, so the advice names its author.
  */
 function readStrangers(inner: Session, objects: readonly ObjectGroup[], application: readonly string[]) {
