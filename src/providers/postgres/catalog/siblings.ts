@@ -108,7 +108,7 @@ export function transferRecordOf(family: Family): TransferRecord {
     ...(move && { move: { to: move.to, stage: move.stage, ...(move.address && { address: move.address }) } }),
     ...(leftBehind &&
       {
-        leftBehind: {
+        left: {
           name: leftBehind.point,
           time: leftBehind.time,
           isOpen,
