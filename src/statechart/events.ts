@@ -80,8 +80,12 @@ export function classifyResource(ctx: Context): EventType | undefined {
   if (ctx.resource.removed) return "resource.removed";
   if (isTerminating(object)) return "resource.deleting";
   if (needsFinalizer(ctx)) return "resource.needsFinalizer";
+  // A transfer comes before a suspension. Otherwise, a pause during a move would leave the database closed.
   if (needsTransferStep(ctx)) return "resource.transferring";
   if (suspensionOf(ctx) !== undefined) return "resource.suspended";
+
+  // Only a resource that manages a database can be repointed. A switch that has begun (`repointingTo`) must be finished
+  // or undone, even if `spec.providerId` has been changed back.
   if (isObserveOnly(object) || object.status?.providerId === undefined) return undefined;
   const isRepointed = object.status.internal?.repointingTo !== undefined ||
     repointTarget(object) !== undefined;
@@ -93,6 +97,7 @@ export function classifyDatabase(ctx: Context): EventType {
   const { object } = ctx;
   const id = object.status?.providerId;
   const observing = isObserveOnly(object);
+  // An ObserveOnly resource whose spec now names another database starts over with that database.
   if (id === undefined || (observing && id !== observedId(object))) return "database.unrecorded";
   if (observationOf(ctx) === undefined) return "cache.empty";
   if (hasIdentifierMoved(ctx)) return "database.renamed";
@@ -113,16 +118,19 @@ function isDiscarded(ctx: Context): boolean {
 /** Classifies a database that the resource may change. */
 function classifyManaged(ctx: Context, database: Database): EventType {
   const problem = database.problem?.kind;
+  // A lock is expected during a deletion. Otherwise, it is tested before ownership, because the database can still have
+  // the tags of the deleted resource that locked it.
   if (database.state === "Locked" && !isTerminating(ctx.object)) return "database.locked";
   if (ownership(ctx, database) !== "ours" || problem === "Conflict") return "database.notOwned";
   switch (database.state) {
     case "Provisioning":
-      // A copy's own attempts report what blocks its target.
+      // The create was interrupted, or waits for an administrator. For a copy, the transfer reports such a wait.
       if (problem === "Unfinished" || (problem === "Blocked" && !database.copy)) return "database.unfinished";
       return classifyIncomplete(database);
     case "Deleting":
       return isDiscarded(ctx) ? "database.provisioningFailed" : "database.deleting";
     case "Failed":
+      // `provisioningFailed` deletes the database, so it is only for a database that cannot hold data.
       return everAvailable(ctx) ? "database.failed" : "database.provisioningFailed";
     default:
       if (hasUnknownState(database)) return classifyUnknownState(ctx);
@@ -156,6 +164,7 @@ function classifyUnknownState(ctx: Context): EventType {
 
 /** Compares a running database with the spec. */
 function classifyDrift({ object }: Context, database: Database): EventType {
+  // An invalid spec cannot be compared with the database.
   if (specProblem(object) !== undefined) return "database.drifted";
 
   const { change, pending, irreparable, reported, notices } = driftOf(desiredSpec(object), database);

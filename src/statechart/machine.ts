@@ -25,6 +25,7 @@ export const databaseMachine = chart.createMachine({
     "read.due": { actions: RESYNC },
     "resource.specChanged": { actions: RESYNC },
     "backup.due": IGNORE,
+    // If the resource vanished during its first create, the new database would leak without a cleanup.
     "resource.removed": [{ guard: "leftUnrecordedCreate", target: ".Deleting" }, { target: ".Finalized" }],
   },
   states: { Pending, Creating, Available, Drifted, Deleting, Finalized },

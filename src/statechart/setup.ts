@@ -131,6 +131,7 @@ export function operation(name: Operation, { description, on = {}, ...meta }: St
           onDone: { target: "waiting", actions: RESYNC },
           onError: { target: "backoff", actions: RESYNC },
         },
+        // A read can be canceled safely, so that a user's edit or deletion does not wait for a slow provider.
         on: { ...(read && { "resource.specChanged": { target: "waiting", actions: RESYNC } }), "*": IGNORE },
       },
     },

@@ -21,8 +21,8 @@ export function topStateOf({ value }: DatabaseSnapshot): TopState {
 }
 
 /**
- * Returns the snapshot of the machine that is at work: that of the transfer machine while one runs. The functions
- * below take this one.
+ * Returns the transfer machine's snapshot while a transfer runs, and otherwise the given snapshot. Pass the result to
+ * `metaOf`, `conditionsOf` and `deadlinesOf`.
  */
 export function activeOf(snapshot: DatabaseSnapshot): DatabaseSnapshot {
   const children: Record<string, AnyActorRef | undefined> = snapshot.children;
@@ -52,12 +52,15 @@ export function metaOf(snapshot: DatabaseSnapshot): StateMeta {
  */
 export function conditionsOf(snapshot: DatabaseSnapshot, meta: StateMeta): Conditions {
   const ctx = snapshot.context;
+  // While an operation waits for its retry, its error replaces the state's usual message.
   const failure = meta.operation && snapshot.hasTag("backoff")
     ? ctx.backoff.failures[meta.operation]
     : undefined;
   const synced = failure === undefined
     ? meta.synced(ctx)
     : failureCondition(failure, undefined, meta.failureReason?.(ctx, failure));
+
+  // The resource may not observe this database, so `Ready` must not describe the database either.
   const denied = failure?.operation === "observe" && isRefusal(failure);
   return { ready: denied ? synced : meta.ready?.(ctx, synced) ?? synced, synced };
 }

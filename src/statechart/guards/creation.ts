@@ -1,6 +1,9 @@
 /**
  * The guards of Pending and Creating.
  *
+ * Some of them keep a resource from getting a second database. If a create gets no response, its database can still
+ * appear minutes later. `consistentAt` is the time after which a search is sure to show that database.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -74,6 +77,7 @@ export function wasAvailable(ctx: Context): boolean {
  */
 export function holdsUnrecordedId(ctx: Context): boolean {
   const database = unrecordedDatabase(ctx);
+  // `otherCluster`: a cloned cluster's resources have the same UIDs, and must not manage the original's databases.
   return database !== undefined && database.state !== "Deleting" && hasFinalizer(ctx.object) &&
     (isTerminating(ctx.object) || ownership(ctx, database) !== "otherCluster");
 }
@@ -88,6 +92,7 @@ export function foundOwned(ctx: Context): boolean {
     ? isAccountConfirmed(view, log.account, cache.lookedUpAt)
     : !observesOnly(ctx) && unrecordedDatabase(ctx) === undefined;
   const owned = ownedAmong(object, taggedDatabases(ctx));
+  // After an old search, another resource may have adopted the database.
   return trusted && owned !== undefined && owned.state !== "Deleting" &&
     view.now - cache.lookedUpAt <= MAX_OWNERSHIP_AGE_MS;
 }
@@ -98,6 +103,7 @@ export function foundOwned(ctx: Context): boolean {
  */
 export function foundTagged(ctx: Context): boolean {
   return discoveredDatabase(ctx) !== undefined ||
+    // If `spec.providerId` is set, the user has chosen a database, so other tagged databases do not block its adoption.
     (specOf(ctx.object).providerId === undefined && blockingDatabases(ctx).length > 0);
 }
 
@@ -113,13 +119,19 @@ export function foundObserved(ctx: Context): boolean {
 export function mayCreate(ctx: Context): boolean {
   const { object, cache, view } = ctx;
   if (!hasFinalizer(object) || !isManaged(object) || classLimit(ctx) !== undefined) return false;
+
+  // An earlier resource with this name may have left data. The application must not start empty instead.
   if (choiceOf(ctx)?.outcome !== "create") return false;
   if (foundTagged(ctx) || isCreatedElsewhere(ctx) || noOpenServer(view) !== undefined) return false;
+
   // Wait until a database from any earlier create request would be visible at the provider. The idempotency
   // token alone cannot prevent a duplicate, because the token can expire.
   const consistent = consistentAt(ctx);
   const duplicate = duplicateCreate(ctx);
   if (duplicate === undefined) return view.now >= consistent;
+
+  // The provider rejected the last create as a duplicate. Repeat it only after searches have long found nothing. A used
+  // token would be rejected again, and is left to `isTokenSpent`.
   return !isTokenError(duplicate) && cache.lookedUpAt >= consistent &&
     view.now >= consistent + NAME_TAKEN_RETRY_MS;
 }
@@ -129,7 +141,7 @@ export function lacksChosenPassword(ctx: Context): boolean {
   return mayCreate(ctx) && awaitsSource(ctx);
 }
 
-/** The create needs a password, which must be stored in the connection Secret first. */
+/** The create needs a password, which must be stored in a separate, pending Secret first. */
 export function needsSecretFirst(ctx: Context): boolean {
   return mayCreate(ctx) && takesPassword(ctx) && !isSecretInSync(ctx);
 }
@@ -140,11 +152,14 @@ export function needsSecretFirst(ctx: Context): boolean {
 export function mayAdopt(ctx: Context): boolean {
   if (adoptionTarget(ctx) === undefined || classLimit(ctx) !== undefined || foundTagged(ctx)) return false;
   if (adoptionRefusal(ctx) !== undefined) return false;
+  // A database from an earlier create would leak if it appeared after the adoption. An adoption that has already
+  // started has passed this check.
   return isAdoptionStarted(ctx) || ctx.cache.lookedUpAt >= consistentAt(ctx);
 }
 
 /** An earlier resource of this tenant with the same name left exactly one database, and it fits the spec. */
 export function mayUndelete(ctx: Context): boolean {
+  // Without an ID, an undelete adopts the earlier database. With an ID, the status already names that database.
   return undeleteTarget(ctx) !== undefined && (hasNoId(ctx) ? mayAdopt(ctx) : classLimit(ctx) === undefined);
 }
 
@@ -154,10 +169,14 @@ export function mayUndelete(ctx: Context): boolean {
  */
 export function isTokenSpent(ctx: Context): boolean {
   if (unrecordedDatabase(ctx)?.state === "Deleting") return true;
+
+  // The provider remembers the token, but a conclusive search found nothing. The token's database is therefore gone.
   if (!foundTagged(ctx)) {
     return isNameTaken(ctx) && isTokenError(duplicateCreate(ctx)) &&
       ctx.cache.lookedUpAt >= consistentAt(ctx);
   }
+
+  // Each incarnation has its own token, so the database of an earlier incarnation has not used the current token.
   const owned = discoveredDatabase(ctx);
   const tagged = owned ? [owned] : blockingDatabases(ctx);
   return tagged.every((d) => d.state === "Deleting") &&
@@ -197,6 +216,7 @@ export function isNameTaken(ctx: Context): boolean {
 
 /** A create may have succeeded unnoticed, because its response was lost or an earlier process sent it. */
 export function isCreateOutcomeUnknown(ctx: Context): boolean {
+  // `mayAdopt` needs a search from after the consistency window. A create only needs the window to have ended.
   if (adoptionTarget(ctx) !== undefined) return ctx.cache.lookedUpAt < consistentAt(ctx);
   return ctx.view.now < consistentAt(ctx) && !isCreatedElsewhere(ctx);
 }
@@ -204,6 +224,7 @@ export function isCreateOutcomeUnknown(ctx: Context): boolean {
 /** Provisioning failed too often. A spec edit or a reconcile request allows one more attempt. */
 export function hasExhaustedAttempts({ object }: Context): boolean {
   const { internal, providerId } = object.status ?? {};
+  // The count does not include the current failure yet. A replacement that has begun (`deletingProviderId`) goes on.
   return (internal?.provisioningFailures ?? 0) + 1 >= MAX_PROVISIONING_FAILURES && !reconcileDue(object) &&
     !isEdited(object) && object.status?.internal?.deletingProviderId !== providerId;
 }

@@ -1,6 +1,9 @@
 /**
  * The guards of Deleting.
  *
+ * They prevent two mistakes. Removing the finalizer too early leaves a database that nobody manages. Deleting a
+ * database that should have been kept or locked loses its data.
+ *
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
@@ -47,6 +50,8 @@ const MAX_INTENT_ATTEMPTS = 3;
  * clean up that database, whose ID never reached the status.
  */
 export function leftUnrecordedCreate({ object, resource }: Context): boolean {
+  // `resource.object` is the last real version. In this situation, `object` is a copy with a made-up deletion
+  // timestamp, so that Deleting can clean up as usual.
   return isTerminating(object) && !isTerminating(resource.object);
 }
 
@@ -62,11 +67,13 @@ export function isFinalizerRemoved({ object }: Context): boolean {
 
 /** The user set the abandon annotation, which removes the resource and leaves the database untouched. */
 export function isAbandoned({ object: { metadata } }: Pick<Context, "object">): boolean {
+  // The value must be the UID, so that a reapplied manifest cannot abandon a later resource's database.
   return metadata.annotations?.[ANNOTATION.abandon] === metadata.uid;
 }
 
 /** No create was ever sent for the resource, or the provider refused every one. */
 export function wasNeverCreated({ resource, log, cache }: Context): boolean {
+  // The log has only this process's requests. It proves nothing unless this process has seen the resource's whole life.
   return resource.seenSinceNew && !resource.idPublished && !log.sent("create") &&
     log.uncertainSince === LONG_AGO && cache.observation === undefined;
 }
@@ -79,9 +86,11 @@ export function nothingToCleanUp(ctx: Context): boolean {
     return wasNeverCreated(ctx);
   }
   if (isAbandoned(ctx)) return true;
+  // A pause holds up the deletion, even if no database would be deleted.
   if (specOf(object).paused) return false;
   // A resource that now only observes must still end its transfer, which needs the provider.
   if (openTransfer(object) !== undefined && isCleanupSuspended(ctx)) return false;
+
   // An adoption tags the database, and the provider can apply that request late. Conclude that the adoption
   // failed only if the tags are still missing after the longest possible delay.
   const neverAdopted = isAdoptionUnfinished(ctx) && ctx.cache.readAt >= consistentAt(ctx) &&
@@ -128,6 +137,7 @@ export function isDatabaseRetained(ctx: Context): boolean {
  * until it reappears.
  */
 export function shouldRetain(ctx: Context): boolean {
+  // If tagging found no database, another try would loop. The actor confirms the absence instead.
   const tried =
     ctx.log.last((e) => e.kind === "retain" && e.id === ctx.object.status?.providerId) !== undefined;
   return keepsDatabase(ctx) && !isDatabaseRetained(ctx) && !(tried && isNotFound(ctx));
@@ -137,6 +147,8 @@ export function shouldRetain(ctx: Context): boolean {
 export function isBeingDeleted(ctx: Context): boolean {
   const { object, log, backoff: { acceptedDeletes }, view } = ctx;
   if (presentDatabase(ctx)?.state === "Deleting") return true;
+
+  // A provider can accept a delete and then ignore it. This guard therefore expires, and the delete is sent again.
   const sent = log.sent("delete", object.status?.providerId);
   return sent !== undefined && acceptedDeletes > 0 &&
     view.now < sent.at + exponentialMs(REPEAT_DELETE, acceptedDeletes - 1);
@@ -146,6 +158,9 @@ export function isBeingDeleted(ctx: Context): boolean {
 export function isProvisioningOrUpdating(ctx: Context): boolean {
   const database = databaseOf(ctx);
   const { state, problem, copy } = database;
+
+  // Wait only for work that ends by itself. An interrupted create, an unfilled copy, a database that is open to other
+  // tenants or a lasting unrecognized state would otherwise block the deletion forever.
   const stuck = hasUnknownState(database) && ctx.view.now - ctx.cache.phaseSince >= UNKNOWN_STATE_TIMEOUT_MS;
   return (state === "Provisioning" && problem === undefined && copy === undefined) ||
     (state === "Modifying" && !stuck && problem?.kind !== "Exposed");
@@ -192,6 +207,8 @@ export function mayLock(ctx: Context): boolean {
  * be incomplete.
  */
 export function isLocked(ctx: Context): boolean {
+  // A lock whose response was lost may be incomplete too, so only an accepted lock lets the resource go.
+  // If the policy was Retain in between, a later tag request may have unlocked the database again.
   const last = ctx.log.last((e) => (e.kind === "lock" || e.kind === "tag") && e.outcome !== "refused");
   return last?.kind === "lock" && last.outcome === "accepted" && presentDatabase(ctx)?.state === "Locked";
 }
@@ -206,6 +223,7 @@ export function hasLeftovers(ctx: Context): boolean {
   const removed = log.last((e) =>
     ["delete", "purge"].includes(e.kind) && e.outcome === "accepted" && e.id === id
   );
+  // The cleanup removes the logins and the record, so it waits until the database is certainly gone.
   return id !== undefined && supportsUndelete(view) && removed === undefined &&
     (isTerminating(object) ? isAbsenceConfirmed(ctx) : mayRecreate(ctx));
 }
@@ -215,15 +233,21 @@ function isDeletable(ctx: Context): boolean {
     !isAbandoned(ctx) && !isProtected(ctx);
 }
 
-/**
- * A database that never held data has no recovery window, and neither has one that is partly dropped. One that the
- * operator must not drop, or whose end marker cannot be written yet, is locked even if its window is 0s.
- */
+/** Returns whether a deletion must lock the database instead of dropping it at once. */
 function hasRecoveryWindow(ctx: Context): boolean {
   const database = databaseOf(ctx);
+
+  // These cases need a lock even with a window of 0s. The operator never drops an imported database (`dropAdvice`).
+  // A drop would also remove the data that a restore replaced, which was promised for an undo.
   const promised = promisedSeconds(erasesReplaced(ctx.object) ? undefined : database, ctx.view.leftBehind);
   if (database.dropAdvice !== undefined || promised > 0) return true;
+
+  // Even with a window of 0s, the drop waits until its end marker can be written to the bucket. Without the marker,
+  // the backups would look like the backups of a lost database.
   const mustWait = parseDuration(recoveryWindowOf(ctx.object)) > 0 || awaitsEndMarker(ctx);
+
+  // There is nothing to undelete if the database never held data, if no status ever had its ID, or if an interrupted
+  // delete has partly dropped it.
   return supportsUndelete(ctx.view) && mustWait &&
     everAvailable(ctx) &&
     !leftUnrecordedCreate(ctx) && !(isDeleteRequested(ctx) && databaseOf(ctx).state === "Failed");

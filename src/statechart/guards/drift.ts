@@ -51,6 +51,8 @@ export function canAwaitPoll(ctx: Context): boolean {
   const current = conditions.some((c) =>
     c.type === "Synced" && (c.observedGeneration ?? generation) === generation
   );
+
+  // The stored status stays in place during the wait. It must therefore describe the current spec, and not a crash.
   return state === "Available" && current && !isEdited(object) &&
     !conditions.some((c) => c.reason === "ActorFailed") &&
     cache.observation === undefined && !isReadDue(ctx) && !needsAuthorization(ctx);
@@ -84,7 +86,9 @@ export function isMaintenance(ctx: Context): boolean {
 export function reportsDrift(ctx: Context): boolean {
   if (isObserveOnly(ctx.object)) return true;
   const { change, irreparable } = driftOf(desiredSpec(ctx.object), databaseOf(ctx));
+  // A connection limit protects the server's other tenants, so it is applied under any drift policy.
   if (limitIn(change) !== undefined) return false;
+  // A difference that no update can fix, such as a downgrade, is left to the state `unrepairable`.
   return isEmpty(change) ? irreparable.length === 0 : policiesOf(ctx.object).drift === "Report";
 }
 
@@ -132,6 +136,7 @@ export function isMassAbsence(ctx: Context): boolean {
  * tags or the missing database's name.
  */
 export function hasClones(ctx: Context): boolean {
+  // `unchecked` means that the read or the search by tag is outdated, so its clones may be outdated too.
   return !isObserveOnly(ctx.object) && doubtOf(ctx)?.kind !== "unchecked" &&
     (ctx.cache.nameHolder !== undefined ||
       blockingDatabases(ctx).some((d) => d.id !== ctx.object.status?.providerId));
@@ -144,6 +149,7 @@ export function hasClones(ctx: Context): boolean {
 export function reportsLoss(ctx: Context): boolean {
   if (isObserveOnly(ctx.object)) return true;
   const doubt = doubtOf(ctx)?.kind;
+  // A report changes nothing, so it need not wait for the last two checks that a recreation needs.
   return policiesOf(ctx.object).missing === "Report" &&
     (doubt === undefined || doubt === "poll" || doubt === "account");
 }
@@ -171,6 +177,7 @@ export function mayRetag(ctx: Context): boolean {
 export function mayRebuildRecord(ctx: Context): boolean {
   const database = presentDatabase(ctx);
   return database !== undefined && database.tags[TAG.uid] === undefined &&
+    // A resource that only observed the database never owned it, and must not gain it through a rebuilt record.
     ctx.object.status?.internal?.observeOnly !== true && !wantsCopy(ctx.object) &&
     (ctx.view.servers?.some(({ rebuildsRecords }) => rebuildsRecords) ?? false);
 }

@@ -29,13 +29,17 @@ export function hasExhaustedCopies({ object }: Context): boolean {
 
 /** The resource is being deleted during a transfer, which must end first. A deletion applies to the live database. */
 export function mustEndTransfer(ctx: Context): boolean {
+  // The abandon annotation must work even if the provider is unusable, so it does not wait for `canCallProvider`.
   if (isAbandoned(ctx)) return openTransfer(ctx.object) !== undefined;
+
+  // A transfer is untracked if the status has lost it, and only the record on the server still shows it.
   return (openTransfer(ctx.object) !== undefined || untrackedTransfer(ctx) !== undefined) &&
     canCallProvider(ctx);
 }
 
 /** The database is in service, and the resource is not suspended, so its Secrets are kept up during the transfer. */
 export function maySyncSecrets(ctx: Context): boolean {
+  // An incomplete copy has no endpoint in the status, and must get no connection Secret.
   return ctx.object.status?.endpoint !== undefined && suspensionOf(ctx) === undefined;
 }
 

@@ -27,6 +27,7 @@ export const Available: StateConfig = {
   initial: "checking",
   on: {
     "resource.deleting": "Deleting",
+    // Pending adds the finalizer. Available has no transition to Pending, so go through Drifted.
     "resource.needsFinalizer": "Drifted",
     "resource.transferring": ".transferring",
     "resource.suspended": [{ guard: "hasLostServer", target: "Drifted" }, { target: ".suspended" }],
@@ -61,6 +62,7 @@ export const Available: StateConfig = {
         "After an operator restart, keeps the existing status until the first poll of the provider completes.",
       synced: (ctx) => {
         const stored = storedCondition(ctx.object, "Synced")!;
+        // A class limit needs no read, so it is reported at once. As in `inSyncCondition`, observers are exempt.
         return pollFailure(ctx) ??
           (stored.status === "True" && !isObserveOnly(ctx.object) ? classLimit(ctx) : undefined) ?? stored;
       },

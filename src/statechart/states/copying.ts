@@ -1,6 +1,8 @@
 /**
  * The nested states of Creating for a database that is to be a copy, while no transfer fills it.
  *
+ * A copy starts as an incomplete database. These states write no Secret, so that no application uses partial data.
+ *
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
@@ -34,6 +36,8 @@ export const copyIncomplete: StateConfig = waiting({
   description:
     "The database is an unfinished copy, and the spec does not ask to finish it, or the server was restored after the resource had used it.",
   synced: (ctx) =>
+    // A spent request is a copy's manifest that was applied again. Filling it now would give it newer data. An endpoint
+    // in the status means that the copy was once in use, so its server has been restored to an earlier time.
     copyRequestOf(ctx.object)?.isSpent ? copyGone(ctx) : no(
       "CopyFailed",
       `Database ${quotedId(ctx)} is an unfinished copy and cannot be used. ` +

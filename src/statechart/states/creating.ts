@@ -1,6 +1,9 @@
 /**
  * Creating: the database is being requested or provisioned.
  *
+ * The new database's ID is at first known only in memory, so `recordingId` saves it before any other work. If it is
+ * unclear whether a create took effect, the actor returns to Pending and searches instead of creating a duplicate.
+ *
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
@@ -36,6 +39,7 @@ const failed: StateConfig = {
   initial: "checking",
   states: {
     checking: choice("Selects the next step in replacing the failed database.", [
+      // The steps are listed from last to first, so that the actor goes on after the furthest step that is done.
       { guard: "isAbsenceConfirmed", target: "clearingId" },
       { guard: "isNotFound", target: "confirmingAbsence" },
       { guard: "isBeingDeleted", target: "awaitingDeletion" },
@@ -81,6 +85,7 @@ export const Creating: StateConfig = {
     "resource.needsFinalizer": "Pending",
     "resource.transferring": ".transferring",
     "resource.suspended": [
+      // The resource was suspended during its create. The ID is still saved, because a restart would lose it.
       { guard: "holdsUnrecordedId", target: ".recordingId" },
       { guard: "hasNoId", target: "Pending" },
       { target: ".suspended" },
@@ -110,6 +115,7 @@ export const Creating: StateConfig = {
     checking: classifying(),
     storingPassword: operation("writeSecret", {
       description: "Stores the initial password in a separate Secret, so that a crash cannot lose it.",
+      // The Secret has no name if the name would be too long or invalid. A retry cannot fix that.
       dueAt: ({ object }) => secretName(object) === undefined ? NEVER : NOW,
       synced: (ctx) =>
         secretName(ctx.object) === undefined

@@ -61,6 +61,7 @@ import {
 /** Longest interval between checks of whether a database's tags were restored, in milliseconds. */
 const OWNER_CHECK_CAP_MS = 300_000;
 
+/** The checks that come before the state of the database matters. The first match wins. */
 const resolve = [
   { guard: "nothingToCleanUp", target: ".removingFinalizer" },
   { guard: "holdsUnrecordedId", target: ".recordingId" },
@@ -83,24 +84,29 @@ export const Deleting: StateConfig = {
       { guard: "mustEndTransfer", target: ".transferring" },
       ...resolve,
     ],
+    // XState tries this wildcard only after the more specific events below.
     "database.*": [retain, retained, { target: ".present" }],
     "database.notFound": [retain, { target: ".absent" }],
+    // The status has no ID, but a create may have been sent. Its database would leak without a search by tag.
     "database.unrecorded": [
       { guard: "foundOwned", target: ".recordingId" },
       { guard: "foundCandidates", target: ".discovering" },
       { target: ".absent" },
     ],
     "database.notOwned": [
+      // The tags of an adoption can still arrive, so it is too early to say whose the database is.
       { guard: "isAdoptionUnfinished", target: ".notOwned" },
       retain,
       retained,
       { target: ".notOwned" },
     ],
     "database.renamed": ".renamed",
+    // The deletion of the database may already be in progress. `awaitingDeletion` then paces the reads.
     "cache.empty": [retain, { guard: "isBeingDeleted", target: ".awaitingDeletion" }, {
       target: ".refreshing",
     }],
     "cache.stale": ".refreshing",
+    // The resource is gone, but its new database may still need deleting. See `leftUnrecordedCreate`.
     "resource.removed": [{ guard: "isCleanupOver", target: "Finalized" }, ...resolve],
     // These events apply only to a resource that is not being deleted.
     "resource.needsFinalizer": IGNORE,
@@ -189,6 +195,7 @@ export const Deleting: StateConfig = {
     discovering: operation("lookup", {
       description: "Searches by tag until it finds the one database that the resource owns, or none.",
       dueAt: nextDiscoveryAt,
+      // The search waits for a check of the provider account, and the end of that check may not wake the actor.
       wakeAt: (ctx) => nextDiscoveryAt(ctx) === NEVER ? ctx.view.now + ACCOUNT_WAIT_MS : NEVER,
       synced: (ctx) => isAmbiguous(ctx) ? unprovenOwnership(candidatesOf(ctx)) : deleting(ctx),
     }),
@@ -213,6 +220,7 @@ export const Deleting: StateConfig = {
     }),
     suspended: operation("confirm", {
       description: "Waits while the resource is paused, or its policy, class or provider is unusable.",
+      // A paused resource still reads its database, to keep `Ready` accurate.
       dueAt: (ctx) => specOf(ctx.object).paused && isReadDue(ctx) ? NOW : NEVER,
       wakeAt: repointingSettlesAt,
       synced: (ctx) => deletionSuspensionOf(ctx) ?? deleting(ctx),
@@ -231,6 +239,7 @@ function candidatesOf(ctx: Context): readonly Database[] {
   return candidates(ctx.object, taggedDatabases(ctx));
 }
 
+/** Several databases have the resource's tags, as a replica does. A guess could delete the wrong database. */
 function isAmbiguous(ctx: Context): boolean {
   return candidatesOf(ctx).length > 1 && candidatesOf(ctx).some((d) => d.state !== "Deleting");
 }
@@ -239,6 +248,7 @@ function nextDiscoveryAt(ctx: Context): number {
   const { cache: { lookedUpAt }, log, view } = ctx;
   if (isAmbiguous(ctx)) return lookedUpAt + view.pollMs;
   if (candidatesOf(ctx)[0]?.state === "Deleting") return nextPollAt(ctx, lookedUpAt);
+  // If the credentials led to another account during the search, the result could be a clone.
   return accountDoubt(view, log.account, lookedUpAt)?.recheckAt ?? NOW;
 }
 
@@ -248,6 +258,7 @@ function nextDiscoveryAt(ctx: Context): number {
  */
 function nextOwnerCheckAt(ctx: Context): number {
   const { cache: { readAt, phaseSince }, backoff } = ctx;
+  // One read is due when the consistency window ends, because only then can the adoption count as failed.
   if (isAdoptionUnfinished(ctx)) return Math.min(readAt + POLL_CAP_MS, consistentAt(ctx));
   return readAt + clamp(readAt - Math.max(phaseSince, backoff.resetAt), POLL_CAP_MS, OWNER_CHECK_CAP_MS);
 }
@@ -274,6 +285,7 @@ function protection(ctx: Context): ConditionValue {
     );
 }
 
+/** Returns the condition that says why the finalizer stays, although the database was not found. */
 function doubtCondition(ctx: Context): ConditionValue {
   const { view } = ctx;
   switch (doubtOf(ctx)?.kind) {

@@ -1,6 +1,10 @@
 /**
  * Drifted: the database differs from the spec, is unhealthy or is missing.
  *
+ * A difference from the spec is repaired if the policy allows. The other cases are mostly only reported, because a
+ * repair could lose data: a missing database can return after an outage, a failed database can still hold data, and a
+ * database without the resource's tags may be someone else's.
+ *
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
@@ -78,6 +82,7 @@ const spec: StateConfig = {
   states: {
     detected: choice("Applies the drift policy.", [
       { guard: "reportsDrift", target: "reported" },
+      // A lost update can still arrive, and would then undo a newer update.
       { guard: "isUpdateOutcomeUnknown", target: "awaitingOutcome" },
       { guard: "mayUpdate", target: "updating" },
       { target: "unrepairable" },
@@ -119,6 +124,7 @@ const spec: StateConfig = {
         "Reports drift that cannot be fixed: a downgrade, an engine change, a class limit or an update with no effect. After a rollback, reads the provider's events once.",
       timing: `After ${MAX_UPDATE_ATTEMPTS} updates with no effect, waits ` +
         `${formatDuration(UPDATE_RETRY_MS)} before the next.`,
+      // The provider rolled an update back. Read its events at once, so that the status can give the cause.
       dueAt: (ctx) => unexplainedAttempts(ctx).length > 0 ? NOW : nextIdleReadAt(ctx),
       wakeAt: (ctx) =>
         Math.min(
@@ -137,6 +143,7 @@ const missing: StateConfig = {
   initial: "detected",
   states: {
     detected: choice("Confirms that the database is really gone, then applies the onMissing policy.", [
+      // A clone may have the last copy of the data, so the resource must not get an empty database instead.
       { guard: "hasClones", target: "cloneFound" },
       { guard: "reportsLoss", target: "reported" },
       { guard: "isMassAbsence", target: "held" },
@@ -160,6 +167,7 @@ const missing: StateConfig = {
     reported: operation("observe", {
       description:
         "Reports the loss and creates nothing, because onMissing is Report or the database is only observed.",
+      // The poll notices if a managed database returns. It does not list an observed database.
       dueAt: (ctx) => isObserveOnly(ctx.object) ? nextIdleReadAt(ctx) : NEVER,
       synced: notFound,
     }),
@@ -211,6 +219,7 @@ export const Drifted: StateConfig = {
     "resource.needsFinalizer": "Pending",
     "resource.transferring": ".transferring",
     "resource.suspended": [{ guard: "hasNoId", target: "Pending" }, { target: ".suspended" }],
+    // `spec.providerId` names another database. Unfinished work on the current database comes first.
     "resource.repointed": [
       { guard: "isSwitchingOver", target: ".renamed" },
       { guard: "isReadDue", target: ".refreshing" },
@@ -234,6 +243,7 @@ export const Drifted: StateConfig = {
     "database.deleting": ".unhealthy",
     "database.unknownState": ".unhealthy",
     "cache.*": ".refreshing",
+    // The first branch has no target, so the event is ignored during a repoint.
     "secret.outdated": [{ guard: "isRepointing" }, { target: ".syncingSecret" }],
     "backup.due": ".transferring",
   },
@@ -264,6 +274,8 @@ export const Drifted: StateConfig = {
       description: "Switches to the database that spec.providerId names. The previous database is retained.",
       dueAt: (ctx) => {
         if (classLimit(ctx)) return NEVER;
+        // If `spec.providerId` changed again during a switch, tags from the first switch can still arrive. Wait for
+        // them.
         const isUnderWay = ctx.object.status?.internal?.repointingTo === repointTarget(ctx.object);
         return isUnderWay ? NOW : repointingSettlesAt(ctx);
       },
@@ -313,10 +325,12 @@ function withSecretFailure(ctx: Context, drift: ConditionValue): ConditionValue 
 
 function driftReported(ctx: Context): ConditionValue {
   const { change, reported, notices } = currentDrift(ctx);
+  // Nothing can be updated, but there is a notice to report, such as a pending reboot.
   if (isEmpty(change) && notices.length > 0) {
     const others = differences(ctx);
     return no("DriftReported", notices.join(" ") + (others && ` The database also differs: ${others}.`));
   }
+
   if (isEmpty(change) && reported.length > 0) {
     const limit = classLimit(ctx);
     return no(
@@ -326,6 +340,7 @@ function driftReported(ctx: Context): ConditionValue {
         (limit ? ` ${limit.message}` : ""),
     );
   }
+
   const fix = isObserveOnly(ctx.object)
     ? "change spec.managementPolicy from ObserveOnly to Full"
     : "set spec.driftPolicy to Repair";
@@ -338,12 +353,15 @@ function driftReported(ctx: Context): ConditionValue {
 
 function unrepairable(ctx: Context): ConditionValue {
   const { change, immutable } = currentDrift(ctx);
+  // No update can remove the difference, as with a downgrade or another engine.
   if (isEmpty(change)) {
     return no(
       immutable ? "ImmutableFieldChanged" : "DriftNotRepairable",
       `The database differs from the spec: ${differences(ctx)}. Edit the spec to match the database.`,
     );
   }
+
+  // The provider rolled the update back. `failure` is undefined until the provider's events have been read.
   const [failed] = failedAttempts(ctx);
   if (failed !== undefined && classLimit(ctx) === undefined) {
     if (failed.failure === undefined) return awaitingUpdate(ctx);
@@ -354,6 +372,7 @@ function unrepairable(ctx: Context): ConditionValue {
         "annotation.",
     );
   }
+
   return classLimit(ctx) ??
     no(
       "DriftNotRepairable",
@@ -381,6 +400,7 @@ function lossAdvice(ctx: Context): string {
     return "Ask an administrator to restore it from a backup, or set spec.onMissing to Recreate for " +
       `${newDatabaseText(object)}.`;
   }
+
   if (recreationWaitMs(ctx) === 0) {
     return `If it is still missing after the grace period of ${formatDuration(view.missingGraceMs)}, ` +
       `the operator creates ${newDatabaseText(object)}, unless you set spec.onMissing to Report.`;
@@ -404,6 +424,7 @@ function cloneFound(ctx: Context): ConditionValue {
         "unrelated, rename it.",
     );
   }
+
   const clones = blockingDatabases(ctx).map((d) => d.id).filter((id) => id !== ctx.object.status?.providerId);
   const adopt =
     "To adopt one, set spec.providerId to its ID. An administrator must allow the adoption of a clone " +
@@ -422,6 +443,8 @@ function conflict(ctx: Context): ConditionValue {
   if (database.state === "Locked") {
     return lockedCondition(database, `It is not undeleted because ${whyNotUndeleted(ctx, database)}.`);
   }
+
+  // Suggest an adoption only if it can work. If the spec already asks for it, report the class limit that blocks it.
   const id = quote(database.id);
   const reclaimable = mayReclaim(ctx.object, database);
   const limit = reclaimable && requestedId(ctx.object) === database.id ? classLimit(ctx) : undefined;

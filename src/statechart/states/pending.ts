@@ -1,6 +1,10 @@
 /**
  * Pending: the resource has no database yet, or its actor has just started.
  *
+ * A status without a database ID does not prove that there is no database. The response to a create may have been lost,
+ * or `orders` may have been deleted by mistake and applied again. A create would then make a duplicate, or give the
+ * application an empty database. So `mayCreate` fails in these cases, and `discovering` handles them.
+ *
  * @module
  */
 import type { Database } from "../../providers/provider.ts";
@@ -63,8 +67,10 @@ export const Pending: StateConfig = {
   on: {
     "resource.deleting": "Deleting",
     "resource.needsFinalizer": ".addingFinalizer",
+    // A resource without a database can have a transfer too, such as the recovery of a lost database.
     "resource.transferring": [...resume, { target: "Creating" }],
     "resource.suspended": [
+      // Even a suspended resource must save its new database's ID, and Creating does that.
       { guard: "holdsUnrecordedId", target: "Creating" },
       ...resume,
       { guard: "needsNamespaceUid", target: ".identifyingTenant" },
@@ -133,6 +139,7 @@ export const Pending: StateConfig = {
     nameTaken: operation("lookup", {
       description:
         "The provider reported that the database already exists. Searches by tag until it appears.",
+      // During the consistency window, the database is expected to appear soon, so the searches are frequent.
       dueAt: (ctx) =>
         ctx.cache.lookedUpAt +
         (ctx.cache.lookedUpAt < consistentAt(ctx) ? LOOKUP_MIN_MS : NAME_TAKEN_LOOKUP_MS),
@@ -202,6 +209,7 @@ export const Pending: StateConfig = {
   },
 };
 
+/** Returns whether a valid read found nothing under the ID that the spec names now. */
 function isObservedMissing(ctx: Context): boolean {
   const { observation, invalid } = ctx.cache;
   return observation?.kind === "absent" && observation.id === observedId(ctx.object) && !invalid &&
@@ -220,6 +228,7 @@ function awaitedDatabase(ctx: Context): Database | undefined {
 function taggedIntervalMs(ctx: Context): number {
   const { cache, view } = ctx;
   const database = awaitedDatabase(ctx);
+  // A possible clone or another cluster's database needs a person's decision, so frequent searches would not help.
   if (database === undefined || ownership(ctx, database) === "otherCluster") return view.pollMs;
   return clamp((cache.lookedUpAt - cache.phaseSince) / 3, LOOKUP_MIN_MS, POLL_CAP_MS);
 }
@@ -244,16 +253,20 @@ function blockedCondition(ctx: Context): ConditionValue {
 
 function blockingServer(ctx: Context): ConditionValue | undefined {
   const { servers = [] } = ctx.view;
+  // A `spare` server, such as a standby, holds no databases of its own, so its problems are ignored here.
   // Until a server has been polled, the wait is short and needs no explanation.
   if (
     servers.every(({ problem, closed, spare }) => spare || (problem === undefined && closed === undefined))
   ) {
     return undefined;
   }
+
   const refusal = adoptionRefusal(ctx) ?? noOpenServer(ctx.view);
   if (refusal !== undefined) {
     return providerError({ message: refusal }, "The database cannot be created yet.");
   }
+
+  // A server that has failed every poll so far could hold this resource's earlier data.
   const unread = servers.find(({ problem, databases, spare }) =>
     problem && databases === undefined && !spare
   );

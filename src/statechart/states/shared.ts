@@ -74,6 +74,7 @@ export function changing(
     // and only a read by ID shows that an unlisted database is gone.
     if (isObserveOnly(ctx.object) || isReadDue(ctx)) return undefined;
     const intervalMs = nextReadAt(ctx) - lastSeenAt(ctx);
+    // The regular poll is often enough for a database that is read this rarely.
     return intervalMs >= ctx.view.pollMs ? undefined : { kind: "read", intervalMs };
   };
   return {
@@ -100,6 +101,7 @@ export function stillServing(ctx: Context): ConditionValue {
 export const suspended: StateConfig = operation("observe", {
   description:
     "Changes nothing while the resource is paused or invalid, or its class or provider is unavailable.",
+  // These suspensions concern only the resource, so the provider can still be read.
   dueAt: (ctx) =>
     isReadDue(ctx) && ["Paused", "InvalidSpec", "NotAllowed"].includes(suspensionOf(ctx)!.reason)
       ? NOW
@@ -154,7 +156,7 @@ export function runningTransfer(initial: string): StateConfig {
   };
 }
 
-/** The state of a live resource during a transfer. While that waits, the Secrets are kept up. */
+/** The state of a live resource during a transfer. The Secrets are still updated whenever the transfer waits. */
 export const transferring: StateConfig = {
   ...runningTransfer("checking"),
   on: { "secret.outdated": [{ guard: "maySyncSecrets", target: "syncingSecret" }, IGNORE] },
@@ -202,6 +204,7 @@ export function confirmingAbsence(synced: StateMeta["synced"]): StateConfig {
   return operation("confirm", {
     description: 'Keeps looking for the database. "Not found" is believed only when all of these hold:',
     checks: Object.values(ABSENCE_CHECKS),
+    // If no doubt is left, read again after any delay for a database that keeps disappearing.
     dueAt: (ctx) => doubtOf(ctx)?.recheckAt ?? ctx.view.now + recreationWaitMs(ctx),
     // Use a timer while waiting for a poll or for the provider account to be verified, because neither is
     // guaranteed to wake the resource when it completes.
@@ -243,11 +246,17 @@ export function awaitingDeletion(synced: StateMeta["synced"]): StateConfig {
   });
 }
 
+/** Returns whether the provider still shows the database, and does not report that it is being deleted. */
 function isDeleteIgnored(ctx: Context): boolean {
   return (presentDatabase(ctx)?.state ?? "Deleting") !== "Deleting";
 }
 
-/** The state that updates the status after a database rename or a blue/green switchover. */
+/**
+ * The state that updates the status after a database rename or a blue/green switchover.
+ *
+ * In a switchover, the cloud renames the instance `orders`, and gives the name `orders` to an upgraded
+ * instance. Applications follow the name. If the resource kept the old ID, it would manage the unused instance.
+ */
 export const renamed: StateConfig = {
   description: "The database was renamed, or a blue/green switchover gave its name to another one.",
   initial: "checking",

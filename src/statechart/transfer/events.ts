@@ -42,19 +42,26 @@ export type TransferEventType = keyof typeof TRANSFER_EVENTS;
 export function classifyTransfer(ctx: Context): TransferEventType {
   const event = classifyResource(ctx);
   if (event === undefined || isOnSchedule(ctx)) return classifyUnrequested(ctx);
+
+  // Go on only if the parent would also choose the transfer now. Otherwise, end so that it can do its other work.
   const isActive = isTerminating(ctx.object)
     ? event === "resource.deleting" && mustEndTransfer(ctx)
     : event === "resource.transferring";
   if (!isActive) return "transfer.none";
+
   const transfer = openTransfer(ctx.object);
   if (transfer !== undefined) return classifyOpen(ctx, transfer);
+  // The server's record has an unfinished transfer that the status has lost. It must end before another starts.
   if (untrackedTransfer(ctx) !== undefined) return "transfer.interrupted";
+
   if (refusalOf(ctx) !== undefined) return "request.refused";
   const request = requestOf(ctx.object);
+  // The plugin first sends a request without a generation, and adds the generation once the user has confirmed. That
+  // first request must not replace any data. A backup replaces no data, so it needs no confirmation.
   return request?.generation === undefined && request?.kind !== "Backup" ? "request.check" : "request.new";
 }
 
-/** Returns whether the machine has nothing but scheduled work, which need not end. */
+/** Returns whether the only work is a scheduled backup or trial, and the resource's state lets that work go on. */
 export function isOnSchedule(ctx: Context): boolean {
   // A repoint can stay refused indefinitely, while applications use the current database.
   return ctx.view.backups !== undefined &&
@@ -62,6 +69,7 @@ export function isOnSchedule(ctx: Context): boolean {
     isScheduled(kindOf(ctx));
 }
 
+/** Classifies work that no annotation requests: a copy that the spec asks for, or a scheduled backup or trial. */
 function classifyUnrequested(ctx: Context): TransferEventType {
   const transfer = openTransfer(ctx.object);
   if (transfer !== undefined && isScheduled(transfer.kind)) return classifyOpen(ctx, transfer);
@@ -72,6 +80,7 @@ function classifyUnrequested(ctx: Context): TransferEventType {
 }
 
 function classifyOpen(ctx: Context, transfer: OpenTransfer): TransferEventType {
+  // A transfer in its last cleanup already has its result. Between two attempts, it can still be interrupted.
   if (transfer.phase === "CleaningUp" && transfer.next !== "Queued") return "transfer.settled";
   if (interruptionOf(ctx, transfer) !== undefined) return "transfer.interrupted";
   switch (transfer.phase) {
@@ -89,7 +98,7 @@ function classifyOpen(ctx: Context, transfer: OpenTransfer): TransferEventType {
       return "target.filled";
     case "Finishing":
       return "transfer.committed";
-    case "Preparing": // This phase lasts only while its operation runs.
+    case "Preparing": // This phase lasts only while its operation runs, so that operation failed or crashed.
     case "Aborting":
       return "transfer.interrupted";
   }

@@ -130,7 +130,8 @@ export const transferMachine = chart.createMachine({
     "Copies, restores, moves, recovers or backs up data from a source to a target. Until the commit, the live data is unchanged and the transfer can be aborted. The transferring states run this child machine.",
   context: ({ input }) => input.context(),
   initial: "resuming",
-  // A step is repeated, or someone else has changed the status.
+  // A state lists only the events that normally follow it. Any other event means that a step must be repeated, or that
+  // someone else has changed the status.
   on: { "*": ".resuming" },
   states: {
     resuming: {
@@ -209,6 +210,7 @@ export const transferMachine = chart.createMachine({
         "One transaction makes the target live: it marks a copy complete, swaps two names, or switches servers. A backup writes its manifest instead, and a trial its result.",
       timing: `Waits ${formatDuration(COMMIT_PATIENCE_MS.writersRunning)} for a session that is in the way ` +
         `(${formatDuration(COMMIT_PATIENCE_MS.writersStopped)} in a move).`,
+      // A message means that the last try was blocked, for example by an open session.
       dueAt: (ctx) =>
         transferOf(ctx).message === undefined ? NOW : ctx.backoff.transferStepAt + COMMIT_RETRY_MS,
       synced: (ctx) => progress(ctx, transferOf(ctx).message ?? "Making the target live."),
@@ -234,6 +236,7 @@ export const transferMachine = chart.createMachine({
       description:
         "Removes the Job, the logins and a target that has not become live. Then records the result, or queues another attempt.",
       timing: `After ${formatDuration(CLEANUP_MS)} of failures, names what is left in a Warning.`,
+      // If the attempt lost a response, that request could still create a login after the cleanup, so wait for it.
       dueAt: (ctx) => isCommitted(transferOf(ctx)) ? NOW : updateSettlesAt(ctx),
       synced: (ctx) =>
         transferSuspensionOf(ctx, kindOf(ctx)) ?? progress(ctx, "Removing the Job and its logins."),
@@ -248,9 +251,11 @@ export const transferMachine = chart.createMachine({
 
 function nextEvent(ctx: Context, cause: string): TransferEventType {
   const event = classifyTransfer(ctx);
+
   if (!isOnSchedule(ctx)) return event;
   // Only the parent starts scheduled work. After a move, it must first write the Secrets that applications wait for.
   const followsOtherWork = event === "request.new" && cause !== "xstate.init";
+  // Scheduled work whose next step is not due ends the machine. The parent starts it again with `backup.due`.
   return followsOtherWork || scheduledStepAt(ctx) > ctx.view.now ? "transfer.none" : event;
 }
 
@@ -263,6 +268,7 @@ export function scheduledStepAt(ctx: Context): number {
     const overdueAt = backupOverdueAt(ctx);
     return Math.min(nextScheduled(ctx)?.at ?? NEVER, overdueAt > ctx.view.now ? overdueAt : NEVER);
   }
+
   const { dueAt, operation } = transferMachine.states[STATE_OF[event]]?.meta as StateMeta;
   return Math.max(
     dueAt?.(ctx) ?? NOW,
@@ -270,7 +276,10 @@ export function scheduledStepAt(ctx: Context): number {
   );
 }
 
-/** Without this wait, a restart would cost each queued transfer an attempt. */
+/**
+ * Returns when a step that needs the transfer's source and target (its ends) can run. After a restart, the bucket and
+ * the servers have not been read yet. Without this wait, each queued transfer would fail an attempt.
+ */
 function endsKnownAt(ctx: Context): number {
   const kind = kindOf(ctx);
   const needsBucket = kind === "Recovery" || kind === "Backup" ||
@@ -279,9 +288,10 @@ function endsKnownAt(ctx: Context): number {
   return mustWait ? ctx.view.now + ENDS_CHECK_MS : NOW;
 }
 
-/** A queued transfer can still run out of time, or out of patience with a server that is down. */
+/** Returns when to wake a queued transfer, which fails if its deadline passes or its server stays down. */
 function queueRecheckAt(ctx: Context): number {
   const { now, servers = [] } = ctx.view;
+  // A `spare` server, such as a standby, holds no databases of its own.
   if (servers.some(({ problem, spare }) => problem !== undefined && !spare)) return now + ENDS_CHECK_MS;
   return fromWallTime(ctx, requestDeadline(ctx.object, kindOf(ctx)));
 }
@@ -294,7 +304,10 @@ function nextJobCheckAt(ctx: Context): number {
   return transferStepAt + clamp((transferStepAt - fromWallTime(ctx, phaseTime(transfer))) / 30, min, max);
 }
 
-/** A move that cannot reopen either database is an outage, and must not pass for a planned one. */
+/**
+ * Returns `Ready` for a step that reopens a database after a move. If the step fails, applications stay locked out. The
+ * reason `Moving` would make that outage look like planned downtime.
+ */
 function unlessStuck(name: Operation): (ctx: Context, synced: ConditionValue) => ConditionValue {
   return (ctx, synced) => {
     const ready = polledReadiness(ctx, synced);
