@@ -12,6 +12,10 @@ import { messageOf } from "../util/text.ts";
 import { keyOf, type OperationEnv, timestamp } from "./env.ts";
 import { withTimes } from "./status/desired_status.ts";
 
+/**
+ * The operator's other conditions, such as `BackedUp`. The write replaces the whole list, so they must be repeated.
+ * Other controllers' conditions are left out, because `withTimes` adds them.
+ */
 const KEPT_CONDITIONS: readonly string[] = CONDITION_TYPES.filter((type) =>
   type !== "Ready" && type !== "Synced"
 );

@@ -140,7 +140,7 @@ export interface OperationRun {
   readonly call: CallContext;
 }
 
-/** Returns the context for an operation's calls to any account. What it holds in its own counts only there. */
+/** Returns the context for calls to any account. The operation's permit counts only in its own account. */
 export function contextFor({ env, call }: OperationRun, client: ProviderClient): CallContext {
   const { signal, namespace, onCall } = call;
   return client === env.client ? call : { signal, namespace, onCall };

@@ -83,13 +83,14 @@ export function guardedMutation<T>(
 /**
  * Returns the current context, or cancels the operation if the resource changed since the statechart started it.
  *
- * The checks overlap: a deletion also raises the generation, and a changed ID is also a discontinuity. Each stays,
- * because a request relies on that fact itself, not on the way in which it is usually noticed.
+ * The checks overlap on purpose: a deletion also raises the generation, and a changed ID also restarts the actor. Each
+ * fact is checked directly, so that safety does not depend on such a side effect.
  */
 export function requireUnchanged({ stores, ctx: { object: planned } }: OperationRun): OperationContext {
   const ctx = stores.context();
   const { object, resource } = ctx;
   precondition("actorCurrent", resource.discontinuity === undefined);
+  // The only work for a vanished resource is to clean up its first create. See removed_resource.ts.
   precondition("resourceExists", !resource.removed || leftUnrecordedCreate(ctx));
   precondition("finalizerUnchanged", hasFinalizer(object));
   precondition("deletionUnchanged", isTerminating(object) === isTerminating(planned));
@@ -182,6 +183,8 @@ export class Mutation {
     handover?: Handover,
   ): Promise<Tagged> {
     const { client } = this.run.env;
+    // On a database server, the size is a quota in the record. An adopted database may have no record yet, and its new
+    // record starts with the spec's size. The provider ignores `quotaGb` if a record exists.
     const quotaGb = kind === "adopt" ? this.run.ctx.object.spec.sizeGb : undefined;
     const send = (how: MutationCall) =>
       lock
@@ -212,6 +215,7 @@ export class Mutation {
   /** Removes what a missing database left on its server. */
   async purge(id: string): Promise<void> {
     const { env, ctx } = this.run;
+    // If an empty database is to follow, the provider refuses while replaced data exists, which may be the last copy.
     const request = { owner: ctx.object.metadata.uid, isReplacement: !isTerminating(ctx.object) };
     await this.#send("purge", id, (how) => env.client.purge(id, request, how));
   }
@@ -280,6 +284,7 @@ export class Mutation {
       sentAt = run.env.clock.monotonic();
     };
     const prepare = () => this.verify();
+
     try {
       const response = await call({ priority, context: run.call, precondition: beforeSend, prepare });
       this.log(kind, id, "accepted");
@@ -291,11 +296,16 @@ export class Mutation {
         if (sentAt !== undefined && !(error instanceof NotSentError)) this.log(kind, id, "unknown");
         throw error;
       }
+
+      // If a create lost its response or met an existing database, the resource may have a database that the
+      // operator has not seen. Logging "refused" could let the next create make a duplicate.
       const { errorClass, code } = error;
       const outcome = errorClass === "unknown" || (errorClass === "exists" && kind === "create")
         ? errorClass
         : "refused";
       this.log(kind, id, outcome, code);
+
+      // The error also shows that the resource's database is missing, so the cache must stop reporting it.
       if (errorClass === "absent" && id !== undefined && id === run.ctx.object.status?.providerId) {
         storeRead(run, absenceOf(id, error, sentAt ?? run.env.clock.monotonic()));
       }

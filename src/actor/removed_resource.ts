@@ -26,6 +26,7 @@ export function placeholderFor(ctx: Context): ExternalDatabase | undefined {
   const { object, cache: { observation, lookup }, log } = ctx;
   if (!vanishedDuringFirstCreate(ctx)) return undefined;
 
+  // A database that was adopted, or that has another owner by now, may hold someone's data.
   const database = presentDatabase(ctx);
   if (database && (wasAdopted(object, database) || ownership(ctx, database) !== "ours")) return undefined;
   const id = observation
@@ -52,6 +53,7 @@ function vanishedDuringFirstCreate({ object, resource, log }: Context): boolean 
 function permitsDeletion(object: ExternalDatabase, id: string | undefined): boolean {
   const { deletion } = policiesOf(object, id);
   const { paused, deletionProtection } = specOf(object);
+  // `providerDeletionPolicy` is a provider's default of Snapshot, which also deletes the database.
   if (deletion !== "Delete" && deletion !== object.class?.providerDeletionPolicy) return false;
   if (paused || deletionProtection || isObserveOnly(object) || isAdopted(object, id)) return false;
   return forbiddenDeletion(object) === undefined;

@@ -79,17 +79,22 @@ async function request(
   const sentAt = env.clock.monotonic();
   const object = await send().catch(ignoreNotFound);
   signal.throwIfAborted();
+
+  // The resource is gone, or a new resource has taken its name.
   if (object?.metadata.uid !== before.metadata.uid) {
     resource.remove(source);
     return undefined;
   }
+
   // The response to removing the last finalizer has new content under the same resourceVersion.
   const finalized = isTerminating(object) && !object.metadata.finalizers?.length &&
     object.metadata.resourceVersion === before.metadata.resourceVersion;
+  // An earlier version than the operator has seen suggests a restore of etcd. Writes stop until that is settled.
   if (!finalized && isRolledBack(object, before)) {
     env.suspectRewind(before);
     throw new KubeError("unavailable", "The API server returned an earlier version of the resource");
   }
+
   if (removed) resource.reappear();
   if (source === "write") resource.markWritten(sentAt);
   stores.putResource(object, source);
@@ -138,8 +143,12 @@ export function storeRead({ env, stores, ctx }: OperationRun, observation: Obser
   const { uid } = ctx.object.metadata;
   stores.putObservation(observation);
   if (observation.kind === "present") return env.notePresent(uid);
+
+  // The checks below protect against wrongly treating a database as deleted. An observer never acts on an absence. Nor
+  // is there any doubt once a database server, whose identity each query checks, has accepted the operator's delete.
   if (isObserveOnly(ctx.object) || wasDeletedOnServer(ctx)) return;
   env.requestAccountCheck();
+  // The operator asked for this deletion, so it is no sign of a mass disappearance.
   if (isDeleteRequested(ctx)) return;
   // Count the database as missing in the circuit breaker, unless the resource no longer exists. In that case,
   // nothing would ever remove it from the count.

@@ -1,6 +1,15 @@
 /**
- * Runs the actor of one resource and holds its in-memory data and timer. Restarts the actor after a crash,
- * and stops it while it is idle ("hibernation").
+ * Hosts the actor of one resource. The statechart decides what happens next. The runner starts and wakes the actor,
+ * and runs the operations that the statechart chooses. For example, when someone edits `orders`:
+ *
+ * 1. `upsert` puts the new version into the stores, and asks the reconcile queue for a permit.
+ * 2. With the permit, `resume` sends the actor an event, or starts an actor if none is running.
+ * 3. The statechart chooses an operation, such as an update, and calls `run`.
+ * 4. When the actor waits again, `#whileWaiting` updates the status, sets a timer and frees the permit.
+ *
+ * The runner and its stores outlive the actor, because a new actor finds its state from the stores. So the runner can
+ * stop an idle actor to save memory (*hibernation*). It also replaces the actor after a *discontinuity*: an event that
+ * makes the actor's state unreliable, such as a crash or someone's edit of `status.providerId`.
  *
  * @module
  */
@@ -58,6 +67,7 @@ export interface Permits {
   acquire(runner: ActorRunner): boolean;
   /** Frees the runner's permit or its place in the queue. */
   release(runner: ActorRunner): void;
+  /** Reports that the API server is throttling the operator. A busy queue then pauses briefly. */
   slowDown(): void;
 }
 
@@ -119,6 +129,7 @@ export class ActorRunner implements Host {
   #queuedEvent: WakeEvent | undefined;
   /** Wakes a waiting actor, or restarts a crashed or hibernating one. */
   #timer: TimerId | undefined;
+  /** Aborts the runner's own status write. XState aborts the other operations when the actor stops. */
   #statusWrite: AbortController | undefined;
   #stateSince: number;
   #idleSince = NEVER;
@@ -173,22 +184,33 @@ export class ActorRunner implements Host {
     return this.stores.context();
   }
 
+  /**
+   * Runs an operation for the statechart, or a status write for the runner. `secret` selects the user whose Secret the
+   * operation works on. Once `signal` is aborted, the actor has moved on or stopped, so the result is ignored.
+   */
   async run(operation: Operation, signal: AbortSignal, secret?: SecretStore): Promise<void> {
     this.operation = operation;
     this.env.onOperation(this);
     const ctx = forSecret(this.stores.context(), secret ?? this.stores.secret);
     secret?.markServed(ctx.view.now);
+
     // Yield once, so that `this.report` describes the new state. XState calls this method before it notifies
     // subscribers.
     await undefined;
     if (signal.aborted) return;
+
     const env = this.env.operationEnv(ctx.object);
     const run = { env, stores: this.stores, ctx, report: this.report!, signal };
     const error = await runOperation(operation, run, this.env.random);
     if (signal.aborted) return;
+
     this.operation = undefined;
     this.env.onOperation(this);
     if (error?.cause instanceof KubeError && error.cause.kind === "throttled") this.env.slots.slowDown();
+
+    // Only a bug crashes the actor. A discontinuity during a mutation has waited until now for its restart. The
+    // statechart does not know of a status write, and so needs a resync after it. Any other error goes to the
+    // statechart, which decides when to retry.
     if (error instanceof OperationError && error.errorClass === "bug") this.#crashed(error);
     else if (this.stores.resource.discontinuity) this.#startActor();
     else if (operation === "writeStatus") this.resync();
@@ -204,12 +226,15 @@ export class ActorRunner implements Host {
   #startActor(): void {
     const { clock, inspect } = this.env;
     this.#stopActor();
+
+    // Waking from hibernation continues the history and keeps the cache. A discontinuity invalidates the cache.
     const { discontinuity } = this.stores.resource;
     this.#firstStep = !this.hibernating || discontinuity !== undefined;
     if (discontinuity) {
       this.env.history?.restarted(this.object.metadata.uid, discontinuity);
       this.stores.prepareRestart();
     }
+
     this.hibernating = false;
     this.#startedAt = clock.monotonic();
     const actor = createActor(databaseMachine, {
@@ -218,6 +243,8 @@ export class ActorRunner implements Host {
       ...(inspect && { inspect }),
     });
     this.#actor = actor;
+
+    // Both callbacks ignore an actor that was stopped meanwhile, so that it cannot disturb its replacement.
     const crashed = (error: unknown) => this.#actor === actor && this.#crashed(error);
     actor.subscribe({
       next: (snapshot) => {
@@ -233,8 +260,8 @@ export class ActorRunner implements Host {
   }
 
   /**
-   * Makes the actor reevaluate its state. During a write or after a crash, does nothing: the actor
-   * reevaluates afterward.
+   * Makes the actor reevaluate its state. Does nothing during a mutation or during the backoff after a crash. No
+   * change is lost, because the actor reads the stores afterward.
    */
   resync(type: WakeEvent = "resync"): void {
     if (this.finished || this.busy) return;
@@ -242,6 +269,7 @@ export class ActorRunner implements Host {
   }
 
   #wake(type: WakeEvent): void {
+    // Events carry no data, so one `resync` can stand for several events that wait for a permit.
     this.#queuedEvent = this.queued ? "resync" : type;
     if (this.env.slots.acquire(this)) this.resume();
   }
@@ -250,6 +278,7 @@ export class ActorRunner implements Host {
   resume(): void {
     const type = this.#queuedEvent ?? "resync";
     this.#queuedEvent = undefined;
+    // During a status write, an event could start a second operation. `run` resyncs when the write has ended.
     if (this.#actor === undefined || this.stores.resource.discontinuity) this.#startActor();
     else if (this.operation !== "writeStatus") this.#actor.send({ type });
   }
@@ -272,6 +301,8 @@ export class ActorRunner implements Host {
     if (resource.discontinuity || isRelevantChange(before, this.object)) {
       this.resync(urgent ? "resource.specChanged" : "resync");
     }
+
+    // For the metrics: if the actor is still at rest, the cached database was enough to handle this version.
     const waiting = this.hibernating || (this.snapshot && activeOf(this.snapshot).hasTag("waiting"));
     if (cache.observation?.kind === "present" && waiting) this.env.onCacheHit();
   }
@@ -312,25 +343,32 @@ export class ActorRunner implements Host {
     this.#setReport(undefined, "stop");
   }
 
-  /** A child machine that has just ended is no step, because its parent is about to go on. */
+  /**
+   * Returns whether the statechart, or the transfer machine that it runs, has taken a step. The end of the transfer
+   * machine does not count, because the statechart is about to go on.
+   */
   #isNewStep(snapshot: DatabaseSnapshot): boolean {
     const active = activeOf(snapshot);
     if (active === this.#lastSnapshot) return false;
     return active === snapshot || active.status === "active";
   }
 
+  /** Records the actor's new state. An actor that is neither done nor waiting is at work, and keeps its permit. */
   #onStep(snapshot: DatabaseSnapshot): void {
     const active = activeOf(snapshot);
     const ctx = active.context;
     const meta = metaOf(active);
     const report = { state: topStateOf(snapshot), ...conditionsOf(active, meta) };
     const waiting = active.hasTag("waiting");
+
     this.env.history?.step(snapshot, report, this.#firstStep);
     this.#firstStep = false;
     this.#lastSnapshot = active;
+
     this.#setTimer(NEVER);
     this.#setReport(report, ctx);
     this.#setPollNeed(waiting ? meta.pollNeed?.(ctx) : undefined);
+
     if (snapshot.status === "done") {
       this.finished = true;
       this.#stopActor();
@@ -340,11 +378,16 @@ export class ActorRunner implements Host {
     } else if (waiting) this.#whileWaiting(snapshot, meta, report);
   }
 
-  /** Starts the chores that are due, updates the status, and then sleeps until the next deadline. */
+  /**
+   * Starts the first task that is due: the connection Secrets, the status, or a scheduled backup or trial. The actor
+   * comes back here after each task. If no task is due, it sleeps until the next deadline.
+   */
   #whileWaiting(snapshot: DatabaseSnapshot, meta: StateMeta, report: StateReport): void {
     const ctx = activeOf(snapshot).context;
     const { now } = ctx.view;
     this.operation = undefined;
+
+    // The Secrets come before the status, because an application that sees `Ready` needs them.
     const urgentAt = choreDueAt(URGENT_CHORE, snapshot);
     if (urgentAt <= now) return this.#actor?.send(URGENT_CHORE.event);
 
@@ -361,10 +404,13 @@ export class ActorRunner implements Host {
     if (backgroundAt <= now) return this.#actor?.send(BACKGROUND_CHORE.event);
     this.#choreAt = Math.min(urgentAt, backgroundAt);
 
+    // Only a healthy actor may hibernate. Hibernation keeps a timer only for chores, so the actor must not be waiting
+    // to retry a status write, or to read its database for a short `spec.pollInterval`.
     const idle = Math.min(statusAt, nextIdleReadAt(ctx)) === NEVER &&
       report.ready.status === "True" && report.synced.status === "True" &&
       matchesState("Available.inSync", snapshot.value);
     this.#idleSince = idle ? Math.min(this.#idleSince, now) : NEVER;
+
     const { operationAt, resyncAt } = deadlinesOf(activeOf(snapshot), meta);
     this.#unreadAt = resyncAt;
     const wakeAt = Math.min(operationAt, resyncAt, this.#choreAt, statusAt);
@@ -374,6 +420,7 @@ export class ActorRunner implements Host {
       Math.min((wakeAt - now) * (1 + this.env.random.next() / 10), this.#choreAt - now),
       wakeAt === operationAt ? "read.due" : "resync",
     );
+
     this.#releasePermit();
     this.env.onWaiting(this, ctx);
   }
@@ -388,6 +435,7 @@ export class ActorRunner implements Host {
     if (this.#timer !== undefined) clock.clearTimeout(this.#timer);
     this.wakeAt = clock.monotonic() + ms;
     this.#timer = ms === NEVER ? undefined : clock.setTimeout(
+      // Without an actor, the timer ends a hibernation or the backoff after a crash.
       () => this.#actor ? this.resync(event) : this.start(),
       Math.min(Math.ceil(ms), MAX_TIMER_MS),
     );
@@ -429,6 +477,7 @@ export class ActorRunner implements Host {
     actor?.stop();
   }
 
+  /** Stops the actor, and restarts it after a growing delay, so that a lasting bug causes no tight loop. */
   #crashed(error: unknown): void {
     const { clock, random } = this.env;
     this.#stopActor();

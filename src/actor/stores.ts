@@ -96,6 +96,7 @@ export class ActorStores implements Stores {
       pending.seed(watched, this.#isWanted(user, true));
     }
     const ctx = { object, view, resource, cache, log, backoff, secret, secrets, host };
+    // A resource that vanished during its first create still needs a cleanup. See removed_resource.ts.
     return resource.removed ? { ...ctx, object: placeholderFor(ctx) ?? object } : ctx;
   }
 
@@ -106,11 +107,17 @@ export class ActorStores implements Stores {
     if (!resource.update(object, source, now)) return;
     log.followStatus(object);
     this.#trackUsers();
+
+    // A user's change may have fixed the cause of a failure, so retry at once.
     if (isUserChange(before, object)) { for (const secret of this.secrets) secret.backoff.reset(now); }
+    // A user has requested a reconcile, which must read the database and the Secrets again.
     if (reconcileDue(object) && reconcileRequest(object) !== reconcileRequest(before)) {
       cache.invalidate(now);
       for (const { published } of this.secrets) published.invalidate(now);
     }
+
+    // A lost or failed database is being replaced (`clearId`). Its replacement must not inherit its reads and
+    // failures.
     if (incarnationOf(object) > incarnationOf(before) && object.status?.providerId === undefined) {
       cache.clear(now);
       backoff.forgetDatabase();
@@ -125,8 +132,9 @@ export class ActorStores implements Stores {
     const { database } = observation;
     const { id, state, updates: { pending, disruptive } = {} } = database;
     const { log, resource: { object } } = this;
-    // Reset the attempt count of updates that took effect, so that the same drift can be repaired again
-    // later.
+
+    // Reset the attempt count of updates that took effect, so that the same drift can be repaired again later. A
+    // pending disruptive update gets a count instead, because a crash can hide that the provider accepted it.
     const isDue = pending === undefined
       ? state === "Available" && log.updateAttempts.length > 0
       : disruptive !== undefined;
@@ -134,7 +142,8 @@ export class ActorStores implements Stores {
       const time = rfc3339(this.env.clock.now());
       log.putUpdateAttempts(openAttempts(log.updateAttempts, desiredSpec(object), database, time));
     }
-    // The provider replaces the operator's password when it takes over.
+
+    // A provider that starts to manage the password replaces the password that the operator set.
     if (database.configuration?.managedPassword) this.secret.forgetPassword();
     if (state !== "Available") return;
     for (const secret of this.secrets) secret.databaseAvailable(id, observation.sentAt);
@@ -166,6 +175,7 @@ export class ActorStores implements Stores {
     resource.actorRestarted();
     cache.forgetLookup();
     cache.invalidate(now);
+    // An earlier create may still take effect. Trusting "not found" at once could cause a duplicate or an orphan.
     log.reopenWindow(now);
   }
 }

@@ -1,6 +1,9 @@
 /**
  * Archives, keeps or deletes the credentials that a resource no longer uses.
  *
+ * A Secret can hold the only password of a database that outlives its resource, or that the resource switches away
+ * from. Such a Secret is kept, or is copied before it is overwritten.
+ *
  * @module
  */
 import { hasHadId } from "../../api/provider_id.ts";
@@ -125,6 +128,7 @@ export async function releaseSecrets(
   const mayHaveSecret = hasBinding(object) || needsSecret(ctx) ||
     view.secrets?.length;
   if (!mayHaveSecret) return;
+
   const client = new SecretClient(env, namespace, signal);
   const id = object.status?.providerId;
   try {

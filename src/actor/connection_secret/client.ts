@@ -29,6 +29,7 @@ export class SecretClient {
     const { namespace, signal } = this;
     try {
       for await (const { items } of pagesOf(this.#secrets, { namespace, limit: PAGE_SIZE, signal })) {
+        // The request is already limited to the namespace. The filter is only a second check.
         yield* items.filter(({ metadata }) => metadata.namespace === namespace);
       }
     } catch (error) {

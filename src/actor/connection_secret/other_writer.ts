@@ -1,6 +1,9 @@
 /**
  * Reports another writer that keeps changing a connection Secret, and spaces out the repairs.
  *
+ * Suppose that another controller also writes `orders-connection`. Each side would undo the other's write in a tight
+ * loop. If the password is affected, each repair also sets a password, which can lock out applications.
+ *
  * @module
  */
 import type { StoredSecret } from "../../kube/secrets_port.ts";
@@ -36,6 +39,7 @@ export function paceRepair(
   repairs.putWritten(undefined);
 }
 
+/** Returns how to undo another writer's change: `reset` sets a password, and `rewrite` changes only the Secret. */
 function neededRepair(
   { object, secret: { user, repairs } }: Context,
   existing: StoredSecret | undefined,
@@ -45,8 +49,10 @@ function neededRepair(
   if (written === undefined) {
     // After a restart, only the password's checksum reveals an edit.
     const isEdited = found !== undefined && found.revision === undefined;
+    // `written` is also unset while a repair is in progress. `repairedAt` keeps that repair from counting again.
     return isEdited && repairs.repairedAt === LONG_AGO ? "reset" : undefined;
   }
+  // The spec now names another Secret, so the difference is not another writer's.
   if (written.name !== secretName(object, user)) return undefined;
   if (found === undefined || found.revision !== written.revision) return "reset";
   return found.damaged || found.facts !== written.facts || found.extras !== written.extras

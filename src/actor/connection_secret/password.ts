@@ -109,11 +109,13 @@ export async function checkImport(
   database = presentDatabase(currentContext(run)),
 ): Promise<boolean> {
   const { env, ctx: { object, secret } } = run;
+  // `secret.user` is undefined for the main user. `handmade` marks a database that the operator did not create.
   if (secret.user !== undefined || !database?.handmade) return false;
   const { password, alternate } = await readPassword(run);
   const login = loginOf(object, undefined, alternate);
   const user = database.access?.logins?.find((each) => isSameLogin(each, login))?.username;
   if (user === undefined) return false;
+
   try {
     const { problem, warning } = await env.client.inspectImport(
       database.id,
@@ -176,6 +178,7 @@ export function setPassword(run: OperationRun): Promise<void> {
     const database = await mutation.readOwned();
     const { id, state, access } = database;
     precondition("databaseState", state === "Available");
+
     const stored = await readPassword(run);
     const { password, revision, alternate } = stored;
     // Cancel if the Secret is outdated. It may still describe another database, so the statechart must
@@ -183,6 +186,7 @@ export function setPassword(run: OperationRun): Promise<void> {
     const ctx = currentContext(run);
     precondition("secretUnchanged", isSecretInSync(ctx));
     precondition("stillWanted", isUserAllowed(ctx));
+
     const rotates = pendingSecret(ctx) !== undefined;
     const login = secret.user !== undefined || alternate
       ? loginOf(ctx.object, secret.user, alternate)
@@ -196,7 +200,9 @@ export function setPassword(run: OperationRun): Promise<void> {
       );
     }
     const { username } = chosenNames(ctx.object.spec).find(({ user }) => user === secret.user) ?? {};
+    // A chosen username names only the first of a user's two logins. `alternate` is the second.
     const request = { password, ...(login && { login }), ...(username && !alternate && { username }) };
+
     // The limits go with the password, so that no login works before it has its limit.
     const connections = desiredLimits(desiredSpec(ctx.object), database);
     const updated = await mutation.setPassword(id, {
@@ -205,6 +211,8 @@ export function setPassword(run: OperationRun): Promise<void> {
       ...usersToRecord(ctx, secret.user),
     });
     await checkImport(run, priority, updated);
+
+    // The server refused this password earlier (login_check.ts). If setting it again has not helped, report that.
     if (ctx.secret.suspect && !rotates) {
       const refusal = await refusalOf(run, stored, priority);
       if (refusal !== undefined) {
@@ -214,9 +222,11 @@ export function setPassword(run: OperationRun): Promise<void> {
         );
       }
     }
+
     ctx.secret.accept({
       id,
       revision,
+      // Just after a restart, a late request of the previous process can overwrite the password, so it is sent again.
       provisional: restartWindowMs(ctx) > 0,
       pendingSince: updated.state === "Available" ? undefined : env.clock.monotonic(),
     });

@@ -48,6 +48,8 @@ export async function revokeUsers(run: OperationRun): Promise<void> {
     // Another user may be waiting for the Secret's name.
     for (const { backoff } of ctx.secrets) backoff.clear("writeSecret");
   }
+
+  // A lagging watch can still show the deleted Secrets. Remember them until it catches up, or this would run again.
   const stale = ctx.secret.revoked.filter((uid) =>
     ctx.view.secrets?.some((s) => "uid" in s && s.uid === uid)
   );

@@ -66,6 +66,7 @@ export function ownerOf(
   { metadata }: Pick<StoredSecret, "metadata">,
 ): { readonly name?: string | undefined; readonly uid?: string | undefined } {
   const controller = controllerOf(metadata);
+  // A Secret that another controller owns is never the operator's, whatever its labels say.
   if (controller !== undefined && !isResource(controller)) return {};
   const [name, annotated] = compact(metadata.annotations?.[SECRET_ANNOTATION.resource])?.split("/") ?? [];
   return { name, uid: metadata.labels?.[SECRET_OWNER_LABEL] ?? annotated };
@@ -150,6 +151,9 @@ export function summarizeSecret(secret: StoredSecret): OwnSecret {
   const { name, uid, resourceVersion, labels = {}, ownerReferences = [] } = secret.metadata;
   const { password: published, ...purpose } = credentialsOf(secret);
   const facts = storedDetails(secret);
+
+  // The Secret needs a repair if someone removed the operator's labels, edited the URI, or added an owner reference
+  // with which garbage collection would delete the password.
   const marked = labels[MANAGED_BY] === OPERATOR_NAME && SECRET_OWNER_LABEL in labels &&
     !ownerReferences.some(isResource);
   // Ignore the URI's query parameters here. `storedExtrasVersion` detects changes to them.

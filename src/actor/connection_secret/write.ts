@@ -1,8 +1,15 @@
 /**
  * Writes a user's connection Secret, and the separate Secret that holds its pending password.
  *
- * The connection Secret's data is written only when it is complete and its password has been applied, so it
- * changes once per rotation.
+ * A password that is published before the database has it locks applications out. A password that is applied before it
+ * is stored can be lost in a crash. So a new password takes three steps:
+ *
+ * 1. This file stores it in the *pending* Secret. An existing connection Secret names its revision as `next`.
+ * 2. `setPassword` (password.ts) applies it to the database, unless the create request has already done so.
+ * 3. This file *publishes* it in the connection Secret, and deletes the pending Secret.
+ *
+ * Below, `existing` is the connection Secret as it was found, and `held` is the pending Secret. `source` is the Secret
+ * whose password stays in use. It differs from `existing` if, for example, the spec has renamed the Secret.
  *
  * @module
  */
@@ -93,12 +100,16 @@ export async function writeSecret(run: OperationRun): Promise<void> {
   const wanted = name === undefined ? [] : [name, pendingSecretName(object, store.user)];
   const former = await ownSecrets(env, client, object, [store.user], wanted);
   const kept = name === undefined ? [] : await write({ ...run, ctx, client }, name, former);
+
+  // Secrets under earlier names go last, so that their password is already stored under the new name.
   for (const obsolete of former) {
     if (losesPassword(obsolete, kept)) await archive(env, client, object, obsolete);
     await removeSecret(env, client, object, obsolete);
   }
   store.markRemoved(watchedSecrets(view, store.user).flatMap((s) => wanted.includes(s.name) ? [] : [s.uid]));
   if (name !== undefined) return;
+
+  // The user no longer needs a Secret.
   store.repairs.putWritten(undefined);
   store.published.put({ kind: "unasked" }, view.now);
   store.pending.put({ kind: "absent" }, view.now);
@@ -130,12 +141,14 @@ async function write(
   paceRepair(context, existing, inputs);
   const { published, pending } = advance(context, source && credentialsOf(source), usable, chosen);
   const purpose = { user, access, providerId: object.status?.providerId };
+
   // Announce a new password in the connection Secret before storing it. This also shows that the Secret can be
   // written, so that the password is not applied if it could never be published.
   if (pending !== undefined) {
     if (existing?.immutable) throw immutable(ctx, existing);
     if (held !== usable) throw conflict(ctx, held!);
   }
+
   let secret = existing;
   if (published !== undefined) {
     secret = await publish(context, name, existing, source, {
@@ -144,6 +157,7 @@ async function write(
       next: pending?.revision,
     });
   } else if (existing !== undefined && existing !== source && !isOwn(object, existing)) {
+    // No password can be published yet, and an earlier resource's Secret has the name.
     await removeInherited(context, existing);
     secret = undefined;
   }
@@ -169,7 +183,7 @@ function rememberWrite(
   passwords: Passwords,
   inputs: string,
 ): void {
-  if (passwords.pending !== undefined) return; // Its publication must never wait.
+  if (passwords.pending !== undefined) return; // `paceRepair` must never delay a new password.
   // An admission controller may already have replaced the password in the response.
   const secret = { ...summarizeSecret(stored), revision: passwords.published?.revision };
   ctx.secret.repairs.putWritten({ secret, inputs });
@@ -211,6 +225,7 @@ function requireUnaltered(
 async function readSecrets({ client, ctx }: SecretWrite, name: string) {
   const { object, resource, backoff, secret: { user, published, pending } } = ctx;
   const isFirst = resource.seenSinceNew && backoff.failures.writeSecret === undefined;
+  // `stores`: this write creates the first pending Secret. `publishes`: it creates the first connection Secret.
   const stores = isFirst && object.status?.providerId === undefined && pending.observed === undefined;
   const held = stores ? undefined : await client.get(pendingSecretName(object, user));
   const password = held && passwordOf(held);
@@ -233,6 +248,7 @@ async function publish(
   const desired = complete
     ? newSecret(object, name, facts, credentials)
     : copyOf(source!, object, name, credentials);
+
   if (existing !== undefined) {
     if (existing === source && !complete) {
       return await client.patch(existing, markOwner(existing, object, credentials));
@@ -241,6 +257,9 @@ async function publish(
     if (existing.immutable && operations.some(({ path }) => path.startsWith("/data"))) {
       throw immutable(ctx, existing);
     }
+
+    // Archive a password that is about to be overwritten, because it may be the only way into another database. After
+    // a change of the user's access, `revokeUsers` disables the old login, so its password needs no archive.
     const revoked = isOwn(object, existing) && credentialsOf(existing).access !== credentials.access;
     if (existing !== source && !revoked && losesPassword(existing, [credentials.password])) {
       await archive(env, client, object, existing);
@@ -250,6 +269,7 @@ async function publish(
     }
     await client.delete(existing); // The type of a Secret is immutable.
   }
+
   const created = await client.create(desired);
   emit(env, object, {
     type: "Normal",
@@ -294,6 +314,7 @@ async function mayUse(
   const { name, uid } = ownerOf(secret);
   if (uid === object.metadata.uid) return true;
   if (!name || uid === ARCHIVED || !secret.type?.startsWith("servicebinding.io/")) return false;
+  // An earlier resource with this name left the Secret. That resource is gone, because names are unique.
   if (name === object.metadata.name) return true;
   // Check for the owner by name rather than UID, because a resource restored from a backup has a new UID.
   const key = { namespace: object.metadata.namespace, name };
@@ -311,6 +332,7 @@ async function findSource(
   const { object } = ctx;
   const isUsable = (s: StoredSecret) =>
     !isPending(s) && isReusable(ctx, summarizeSecret(s), isOwn(object, s));
+
   // Whoever can edit one Secret can make it claim to be for a user with more rights, with a password of their
   // choice. So a Secret that is not known to have been this user's must hold a password that already works.
   const names = [existing?.metadata.name, previousName, bindingOf(object, ctx.secret.user)?.name];
@@ -320,6 +342,7 @@ async function findSource(
     return password !== undefined && presentDatabase(ctx) !== undefined &&
       await refusalOf(context, password, "urgent") === undefined;
   };
+
   // Prefer the password in the resource's own Secret over one that an earlier resource left behind.
   for (const secret of existing && isOwn(object, existing) ? [existing, ...former] : [...former, existing]) {
     if (secret && isUsable(secret) && await isTrusted(secret)) return secret;
@@ -337,12 +360,14 @@ async function findKept({ client, ctx }: SecretWrite): Promise<StoredSecret | un
   const database = presentDatabase(ctx);
   const existed = status.adopted || (database && wasTakenOver(object, database));
   if (!existed || bindingOf(object, user)?.id === status.providerId) return undefined;
+
   const matches = (s: StoredSecret) =>
     !isPending(s) && credentialsOf(s).user === user && credentialsOf(s).providerId === status.providerId;
   const kept: { name: string; archived: boolean }[] = [];
   for await (const s of client.list()) {
     if (matches(s)) kept.push({ name: s.metadata.name, archived: ownerUid(s) === ARCHIVED });
   }
+
   // Use an archived Secret only if there is exactly one. With several, an old, leaked password could be
   // chosen.
   const listed = kept.find((s) => !s.archived) ?? (kept.length === 1 ? kept[0] : undefined);
@@ -366,19 +391,23 @@ function advance(
   const { env: { clock, entropy }, ctx } = context;
   const { object } = ctx;
   const now = clock.now();
+
   let pending = held && passwordOf(held);
-  // The same rule as in `pendingSecret`.
+  // A pending password counts only if the connection Secret names it, so that a leftover never brings back an old
+  // password. With nothing published, it must suit this database and access. `pendingSecret` has the same rule.
   const counts = published
     ? pending?.revision === next
     : held && isReusable(ctx, summarizeSecret(held), isOwn(object, held));
   if (!counts) pending = undefined;
   const isPendingLost = next !== undefined && pending === undefined;
+
   if (pending !== undefined && isPublishable(ctx, pending)) {
     // Deleting a Secret revokes its password, so the previous login then gets no overlap.
     [published, pending] = [{ ...pending, overlap: published && pending.overlap }, undefined];
   } else if (published !== undefined && needsPublicationTime(object, published)) {
     published = { ...published, publishedAt: new Date(now).toISOString() };
   }
+
   if (chosen !== undefined) return followSource(context, { published, pending }, chosen, isPendingLost);
   if (published === undefined || now >= nextRotation(object, withoutEndedOverlap(ctx, published))) {
     pending ??= {
@@ -400,7 +429,8 @@ function followSource(
   { value, read: { source } }: ChosenPassword,
   isPendingLost: boolean,
 ): Passwords {
-  // A request counts as handled, so that it does not take effect when the field is removed.
+  // The operator cannot rotate a tenant's own password. It still marks a request for a rotation as handled, or the
+  // request would take effect when `passwordSecretRef` is removed.
   const record = nextRecord(object, published);
   if (published !== undefined && isRotationRequested(object, published)) {
     published = { ...published, rotation: record.rotation };
@@ -411,13 +441,16 @@ function followSource(
       note: `The password in ${source.field} was not rotated. Change it in Secret ${quote(source.name)}.`,
     });
   }
-  // The server may already have a pending password. Even the published one must then be set again.
+
+  // The server may already have applied a pending password, even if its Secret is lost. In that case, a value that
+  // equals the published password must be set again too.
   const latest = pending ?? published;
   const password = value ?? latest?.password;
   if (password === undefined || (password === latest?.password && !isPendingLost)) {
     return { published, pending };
   }
-  // The server may have rejected only the previous value.
+
+  // The server may have rejected the previous value, which is no reason to delay the new value.
   if (pending !== undefined) secret.backoff.clear("setPassword");
   return { published, pending: { password, revision: newRevision(env.entropy), ...record } };
 }
@@ -425,6 +458,7 @@ function followSource(
 /** Returns whether a Secret holds a password that is not among those that are `kept`. */
 function losesPassword(secret: StoredSecret, kept: readonly (Password | undefined)[]): boolean {
   const held = passwordOf(secret);
+  // `passwordOf` omits a password that someone has edited. Such a password counts as lost too.
   return held
     ? !kept.some((each) => each?.password === held.password)
     : secret.data?.["password"] !== undefined;

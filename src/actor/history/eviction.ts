@@ -1,6 +1,8 @@
 /**
  * Chooses the step that a full history gives up, so that frequent steps never push out rare ones.
  *
+ * Otherwise, scheduled backups would evict the step that created or restored the database.
+ *
  * @module
  */
 import { TRANSFER_WORDS } from "../../resource/conditions/transfer.ts";

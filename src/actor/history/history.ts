@@ -158,6 +158,7 @@ export class ActorHistory {
       const from = first ? "" : history.current?.route.to ?? "";
       const to = statePathOf(snapshot);
       const { events, guards, via } = this.#consumeEvents(from, to);
+
       const database = observation?.kind === "present" ? observation.database : history.database;
       const cause = list([
         ...resourceChanges(history.object, object),
@@ -165,10 +166,14 @@ export class ActorHistory {
       ], " ");
       history.object = object;
       history.database = database;
+
       // If no event was recorded, the step was started by the timer for the next read.
       const event = events.join(", ") || "read.due";
       const drift = history.followDrift(events, to);
       const route = { event, guards, from, via, to, drift, ready: ready.reason, synced: synced.reason };
+
+      // Mark the steps of scheduled backups and trials, and the step that returns from them, to be evicted first. A
+      // path differs from its `invokingPath` while the transfer machine runs.
       const isBackFromRoutine = invokingPath(from) !== from && history.current?.isRoutine === true;
       const isRoutine = invokingPath(to) === to ? isBackFromRoutine : isOnSchedule(context);
       this.#advance(history, route, cause, isRoutine && cause === "" && drift === undefined);
@@ -187,6 +192,8 @@ export class ActorHistory {
     const end = (error?: Error) =>
       this.#guarded(() => {
         if (!history || !step) return;
+        // `runOperation` has just stored the failure with its retry delay. It stores none for an aborted or superseded
+        // operation, so `backoff` could then hold only an earlier attempt's failure.
         const failure = error instanceof OperationError && !signal.aborted
           ? backoff.failures[operation]
           : undefined;
@@ -197,6 +204,8 @@ export class ActorHistory {
         // so the waste would add up.
         const { calls, events } = recorder;
         step.results = step.results.concat({ operation, outcome, detail, calls: calls.slice(), events });
+        // A step that changed nothing is listed only now that it has a result. `#append` lists the current step, which
+        // is another step if the actor has moved on.
         if (step === history.current) this.#append(history);
       });
     return { recorder, end };
@@ -268,9 +277,11 @@ export class ActorHistory {
     const parent = this.#consumeMicrosteps(invokingPath(from), invokingPath(to));
     const events = [...this.#transferEvents];
     this.#transferEvents.clear();
+    // No transfer machine runs now. If one has just ended, its events came before the statechart's.
     if (invokingPath(to) === to) return { ...parent, events: [...events, ...parent.events] };
     // Every resync starts the transfer machine anew. Omitting that makes the polls of a Job equal, so they merge.
     if (invokingPath(from) === invokingPath(to)) return { events, guards: [], via: [] };
+    // The statechart has just started the transfer machine, so the statechart's events came first.
     return { ...parent, events: [...parent.events, ...events] };
   }
 
@@ -306,10 +317,12 @@ export class ActorHistory {
     const { generation } = history.object.metadata;
     const now = this.clock.monotonic();
     // The previous step is complete now, so it can be merged with identical earlier steps.
+    // Its number `n` is 0 if it was never listed, and then there is nothing new to merge.
     if (history.current?.n) history.mergeRepeats();
     const durationMs = Math.round(now - history.enteredAt);
     history.current = new Step(route, cause, this.clock.now(), durationMs, generation, isRoutine);
     if (route.from !== route.to) history.enteredAt = now;
+    // A resync that changed nothing is not listed, unless it goes on to run an operation (see `begin`).
     if (route.from !== route.to || cause !== "") this.#append(history);
   }
 
@@ -320,6 +333,7 @@ export class ActorHistory {
 
   #open({ object }: Context): ResourceHistory {
     const { uid } = object.metadata;
+    // A resource that only seemed to be gone continues its history.
     const history = this.#gone.get(uid) ?? new ResourceHistory(object, this.clock.monotonic());
     history.goneAt = undefined;
     this.#gone.delete(uid);

@@ -1,6 +1,10 @@
 /**
  * Adopts or undeletes an existing database by writing the resource's tags on it.
  *
+ * The database may be named in `spec.providerId`, or be left by an earlier resource. If `orders` is deleted and
+ * applied again, it has a new UID, while its locked database still has the old UID in its tags. That database
+ * *returns*: it keeps its policies. A database that changes tenant does not.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -50,16 +54,20 @@ import { readTarget } from "./resolve.ts";
 export function adopt(run: OperationRun): Promise<void> {
   const { env, stores, ctx: { object } } = run;
   const id = adoptionTarget(run.ctx) ?? "";
+  // The status can already have the ID, as when the resource comes from a cluster backup or someone removed the tags.
   const recorded = object.status?.providerId === id;
   const isWanted = (ctx: Context) =>
     adoptionTarget(ctx) === id && classLimit(ctx) === undefined &&
     (requestedId(ctx.object) === id || undeleteTarget(ctx)?.id === id);
+
   const takeOver = async (mutation: Mutation) => {
     const adoption = await prepareAdoption(mutation, id);
     const { database } = adoption;
     const migrates = adoption.byGrant && await isMigration(run, database);
     const returns = migrates || canUndelete(stores.context(), database);
+    // Never take a database back from a later owner that still uses it. Two clusters would take turns forever.
     precondition("stillAllowed", !recorded || mayReclaim(object, database) || (returns && database.lock));
+
     // A status from a backup can be older than the policies in the database's tag.
     if (recorded && returns) {
       await new StatusWriter(run).patch(object, {
@@ -67,6 +75,7 @@ export function adopt(run: OperationRun): Promise<void> {
       });
     }
     stores.putObservation(await writeOwnerTags(mutation, { ...adoption, migrates }, returns));
+
     // The Event is normally emitted when the database ID is written to the status.
     if (!recorded) return;
     const [reason, action] = returns ? ["Undeleted", "Undelete"] : ["Adopted", "Adopt"];
@@ -111,14 +120,17 @@ export async function prepareAdoption(mutation: Mutation, id: string): Promise<A
   const { env, stores, ctx: { object }, signal } = run;
   const { uid: namespaceUid } = await authorizeNamespace(env, object, signal);
   stores.resource.putNamespaceUid(namespaceUid);
-  await mutation.verify(); // The namespace's UID can rule the database out, and so can the read.
+  await mutation.verify(); // The namespace's UID, and then the read, can show that the database is another's.
+
   const observation = await readTarget(run, id, namespaceUid);
   if (object.status?.providerId === id) storeRead(run, observation);
   if (observation.kind === "absent") {
     if (requestedId(object) === id) throw notFound(id);
+    // The database to undelete came from an outdated list. A poll lets the statechart choose again.
     env.requestPoll();
     throw new OperationError("retryable", `Database ${quote(id)} no longer exists`);
   }
+
   await mutation.verify();
   const { database } = observation;
   const { byGrant } = await authorizeAccess(run, namespaceUid, database);
@@ -186,14 +198,17 @@ export async function writeOwnerTags(
     inherited: claim === "inherited",
   });
 
+  // No request is needed if an earlier attempt has already unlocked and tagged the database.
   if (database.lock || Object.entries(tags).some(([key, value]) => (before[key] ?? null) !== value)) {
-    // Clusters can share a server, so a cluster that is listed as previous may still be running.
+    // Clusters can share a server, and a cluster in `previousClusters` may still be running. So a database that it
+    // never gave up is taken only while no client is connected, unless a grant or a working Secret backs the claim.
     const unlessInUse = claim === "inherited" && !released && !byGrant &&
       !await hasWorkingSecret(mutation.run, database);
     const { otherLogins = [] } = await mutation.tag(
       "adopt",
       database,
       tags,
+      // An administrator can withdraw the grant, or edit `spec.recovery`, while the request waits.
       ({ view }) =>
         byGrant ? isGranted(namespace, database, view) : claim !== undefined && tenancy(view) === claim,
       { sameTenant: migrates || claim !== undefined, unlessInUse },
@@ -202,6 +217,7 @@ export async function writeOwnerTags(
         ? stillInUse(stores.context(), database, error)
         : error;
     });
+
     if (otherLogins.length > 0) {
       emit(mutation.run.env, object, {
         type: "Warning",
@@ -231,7 +247,10 @@ export function ownerTags(
   // database as adopted.
   const adopted = (object.status?.providerId === id ? isAdopted(object) : !returns) ||
     (returns && TAG.adopted in before);
+  // The operator created this database for an earlier resource, and so can go on managing its password.
   const provisioned = adopted && TAG.uid in before && !(TAG.adopted in before);
+
+  // These tags describe the former owner's decisions and deletion, and must not apply to the new owner.
   const obsolete = [
     TAG.superseded,
     TAG.extendedBy,
@@ -239,6 +258,7 @@ export function ownerTags(
     TAG.adopted,
     ...returns ? [] : [TAG.policies, TAG.skipped],
   ];
+
   const ctx = stores.context();
   const tag = returns ? before[TAG.skipped] : undefined;
   const skipped = skippedTagOf(ctx, { id, firstId: firstIdOf(database), tag });
@@ -248,6 +268,7 @@ export function ownerTags(
     ...lostByTag(before, env.clusterId(), inherited),
     // Other providers have no backups, and can limit the number of tags.
     ...(supportsUndelete(ctx.view) && undeletedFromTag(before, namespaceUid, returns)),
+    // A takeover starts a timeline, because the previous cluster may go on backing up its own version of the data.
     ...(inherited && ctx.view.provider?.hasTransfers && { [TAG.timeline]: takeoverTimeline(ctx, database) }),
     [TAG.original]: originalTag(database),
     [TAG.retained]: null,

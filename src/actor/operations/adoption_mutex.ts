@@ -45,12 +45,14 @@ export async function exclusively<T>(
   const { uid } = object.metadata;
   while (adoptions.get(id)?.until === NEVER) await adoptions.get(id)?.finished;
   const earlier = adoptions.get(id);
+  // Another resource's request had an unknown outcome, and could still overwrite this resource's tags.
   if (earlier !== undefined && earlier.uid !== uid) {
     throw new OperationError(
       "busy",
       `Cannot adopt database ${quote(id)} yet because another resource may be adopting it`,
     );
   }
+
   const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
   const mine = { uid, until: NEVER, finished };
   adoptions.set(id, mine);
@@ -58,6 +60,7 @@ export async function exclusively<T>(
     if (earlier === undefined) adoptions.delete(id);
     else adoptions.set(id, earlier); // Restore the mutex of an earlier tag request that may still be applied.
   };
+
   try {
     const result = await work();
     settled();

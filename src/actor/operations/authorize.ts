@@ -91,18 +91,22 @@ export async function authorizeAccess(
   }
 
   const tagged = await taggedResource(run, database);
-  // Only its record holds the last part of the ID of a SQL database with a chosen name, and that record may be lost.
+  // On a SQL server, a database with a chosen name gets the last part of its ID from its record. If the record is
+  // lost, the ID is shorter than the ID in the owner's status, and must still match.
   const mayBePartial = env.view(uid).servers !== undefined && tags[TAG.uid] === undefined;
   // A resource with this ID in `status.providerId` still owns the database, even if someone removed or
   // changed the database's tags, or restored them from a backup.
   const recorders = env.recordedBy(id, mayBePartial).filter((r) =>
+    // `mayOwn` judges the resource that the tags name, but `taggedResource` finds none under another cluster's tag.
     r.metadata.uid !== tags[TAG.uid] || (isFromAnotherCluster(env, database) && !isRetained(database))
   );
   const owners = tagged !== undefined && mayOwn(tagged, database) ? [tagged, ...recorders] : recorders;
+  // Not even a grant takes a database from a living resource.
   if (owners.some((owner) => owner.metadata.uid !== uid)) throw accessRefused(run, id);
   if (byGrant) return { byGrant };
 
-  // Only its owner locks a database.
+  // Without a grant, the claim rests on tags, which a clone inherits. If nothing says whether this is the original,
+  // accept a locked database, because only an owner locks, or the only database with a vanished resource's UID.
   const original = isOriginal(database) ??
     (database.lock !== undefined || (tagged === undefined && await isSoleCandidate(run, database)));
   if (!original) throw accessRefused(run, id);
@@ -160,8 +164,10 @@ async function taggedResource(
 
 /** Returns whether the resource named in a database's tags still owns that database, or is about to. */
 function mayOwn(resource: ExternalDatabase, database: Database): boolean {
+  // The operator has finished the deletion, and only other finalizers hold the resource.
   if (resource.metadata.deletionTimestamp !== undefined && !hasFinalizer(resource)) return false;
   const { providerId, internal } = resource.status ?? {};
+  // The resource may have just created or adopted the database, and not have recorded its ID yet.
   if (providerId === undefined) return !isRetained(database);
   // If the old server is restored from a snapshot from before a move, its database is no longer locked.
   const isReopened = recordsDatabase(resource, database) && isOriginal(database) === true &&

@@ -1,6 +1,9 @@
 /**
  * Finds a backup in the class's bucket, and checks that the resource's tenant may read it.
  *
+ * A namespace's name is no proof. If `shop` is deleted and another team creates it again, the bucket still lists the
+ * first team's backups under `shop`. So the backup's tags and the class's `spec.recovery` decide (`isBackupOf`).
+ *
  * @module
  */
 import { BACKUP_PREFIX } from "../../api/backups.ts";
@@ -38,9 +41,13 @@ export async function findBackup(
 ): Promise<BackupSource> {
   const { object, view } = ctx;
   const { namespace, uid } = object.metadata;
+  // A copy's spec can name a source in any namespace (`of.namespace`). Access is still judged for the copy's own
+  // namespace, so naming another tenant's resource opens none of its backups.
   const tenant = { clusterId: env.clusterId(), namespace, namespaceUid };
+
   const series = view.backups === undefined ? [] : await env.backups.use(object, signal, async (catalog) => {
     const find = () => catalog.withBackup(of.namespace, id);
+    // The backup may be newer than the cached list.
     if (find().length === 0 && of.namespace === namespace) {
       await catalog.listName(of, "trusted", catalog.tick(), signal);
     }
@@ -50,7 +57,9 @@ export async function findBackup(
     await catalog.readSeries(related(), "all", signal);
     return related();
   });
+
   const backups = series.flatMap((each) => each.backups);
+  // These databases can show that the tenant undeleted the database, and so may read its older backups.
   const known = [
     presentDatabase(ctx) ?? [],
     series.flatMap(({ databaseKey }) => view.databasesWithKey?.(databaseKey) ?? []),
@@ -65,6 +74,7 @@ export async function findBackup(
         `To choose another, run "kubectl edb status ${of.name} -n ${of.namespace}".`,
     );
   }
+
   const { id: providerId, tags } = backup.database;
   return {
     backup,

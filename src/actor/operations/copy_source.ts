@@ -1,6 +1,9 @@
 /**
  * Finds the database in `spec.restoreFrom.database`, and checks that the resource may copy it.
  *
+ * A copy reveals all of the source's data, so a source in another namespace needs a grant in the source's class. With
+ * `restoreFrom.point`, the data comes from a backup or an earlier server instead of the live database.
+ *
  * @module
  */
 import type { ProviderClient } from "../../account/calls/client.ts";
@@ -58,11 +61,15 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const key = desiredSpec(object).restoreFrom!.database as ObjectKey;
   const point = object.spec.restoreFrom?.point;
   const id = backupIdOf(point);
+
+  // A backup can outlive its resource, so the source's resource need not exist.
   if (id !== undefined) {
     const found = await findBackup(run, namespace, id, key);
     requireSameSource(object, found.record);
+    // A size of 0 exempts the backup from `requireFit`'s size limit. `checkCopy` tests its `usedBytes` instead.
     return { ...found, client: env.client, database: { ...found.backup.database, sizeGb: 0 } };
   }
+
   const source = await findResource(run, key);
   const className = source?.status?.className ?? UNRESOLVED_CLASS;
   const account = source && await env.accountNamed(className);
@@ -73,6 +80,7 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   return { ...await readSourceDatabase(run, record), isAuthorized, record };
 }
 
+/** Finds a restore point on an earlier server of the source. To another namespace, every point seems missing. */
 function keptDataOf({ env, ctx }: OperationRun, { metadata, status }: ExternalDatabase, name: string) {
   const isNeighbor = metadata.namespace === ctx.object.metadata.namespace;
   if (isNeighbor && pointsByPlace(status).replaced.some((each) => each.name === name)) {
@@ -135,7 +143,7 @@ export async function readSourceDatabase(
       throw error instanceof ProviderError && error.errorClass === "absent" ? unavailable(name) : error;
     },
   );
-  // The provider checks left-behind data when it opens that.
+  // A left-behind database is closed, and would fail this check. The provider checks it when the transfer opens it.
   if (replaced === undefined && !isReadableSource(database, uid, env.clusterId())) throw unavailable(name);
   return { database, client };
 }
@@ -170,7 +178,9 @@ function requireSameSource(
   firstId?: FirstId,
 ): void {
   const earlier = object.status?.internal?.copySource;
+  // Until the copy has a database, the user may still name another source.
   const isRecorded = earlier?.name === name || (earlier && object.status?.providerId !== undefined);
+  // A source that has moved to another server has a new ID, but is the same database.
   const isSame = hasHadId({ providerId }, earlier?.providerId) ||
     isSameDatabase(firstId, sourceFirstIdOf(object));
   if (isRecorded && (earlier.uid !== uid || !isSame)) {

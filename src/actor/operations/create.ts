@@ -86,6 +86,8 @@ export async function create(run: OperationRun): Promise<void> {
  */
 async function checkEarlierCreates(run: OperationRun): Promise<void> {
   const { env, stores, ctx: { log, view }, signal } = run;
+  // The credentials may lead to another account by now, where the search would miss the database. So the account is
+  // checked before and after the search.
   const account = log.unrecorded?.account ?? (view.provider?.account === undefined ? undefined : log.account);
   if (account !== undefined) await checkAccount(run);
   const { sentAt } = await lookUp(run);
@@ -156,6 +158,7 @@ function sendCreate(
   return mutation.create(request, {
     refusal: (server) => refusalOf(stores.context().view, server),
     record,
+    // A first database must not start empty while a database whose record is lost may hold a predecessor's data.
     mayBeUndo: mustAwait("failing", object) && incarnationOf(object) === 1,
     skipped: skipEntries(object),
   }).catch((error: unknown) => {
@@ -175,6 +178,7 @@ function markPasswordApplied(
   id: string,
   password: Password | undefined,
 ): void {
+  // `seenSinceNew`: this process has seen the resource's whole life, so its log has every create.
   if (password && ctx.resource.seenSinceNew && ctx.log.uncertainSince === LONG_AGO) {
     stores.secret.accept({ id, revision: password.revision });
   }
@@ -220,6 +224,7 @@ async function reportIfSlow(
     const writer = new StatusWriter({ ...run, ctx });
     await (isRetry ? writer.patch(ctx.object, { internal }) : writer.publish({ internal }));
   };
+
   let writing: Promise<void> | undefined;
   const timer = env.clock.setTimeout(() => {
     if (isRetry) return;
@@ -229,6 +234,7 @@ async function reportIfSlow(
       env.log.log("debug", "Failed to report a slow create", { code: "SlowCreateReportFailed", ...fields });
     });
   }, SLOW_MS);
+
   try {
     await work(async (server) => {
       env.clock.clearTimeout(timer);

@@ -1,6 +1,9 @@
 /**
  * Operations that record and clear the database's ID in the status.
  *
+ * `status.providerId` decides which database the operator changes and deletes. The ID to record comes from the cache,
+ * which can be stale, so a doubtful ID is checked first.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -59,8 +62,10 @@ export async function recordId(run: OperationRun): Promise<void> {
   const previous = planned.object.status?.providerId;
   let observation = databaseToRecord(planned);
   const { id } = observation.database;
+
   if (previous === undefined && resource.idPublished) await verifyAfterErasure(run, id);
   const account = await accountOf(run, id, observation.sentAt);
+  // Another database has taken the name of the recorded database, as in a blue/green switchover.
   const isSwitch = previous !== undefined && previous !== id;
   if (!observing) {
     observation = isSwitch ? await verifySuccessor(run, id) : await verifyOwner(run, observation);
@@ -74,11 +79,14 @@ export async function recordId(run: OperationRun): Promise<void> {
   precondition("sameDatabase", ctx.object.status?.providerId === previous);
   precondition("specUnchanged", !observing || isObserveOnly(ctx.object));
   precondition("sameAccount", !isSwitch || !isOtherAccount(ctx.view, log.account));
+
   // Emit the `Created` Event only if the create request was sent after the last actor crash or cluster
   // restore. For an older request, the Event may already have been emitted.
   const sent = log.sent("create");
   const created = sent !== undefined && sent.at >= log.uncertainSince;
   const written = await writeId(run, ctx, observation, account).catch((error: unknown) => {
+    // A retry must search the same account. If the write may have arrived, applications may use the database, so it
+    // must be kept even if the resource vanishes (../removed_resource.ts).
     if (account !== undefined) log.foundUnrecordedIn(account);
     if (mayHaveSucceeded(error)) resource.markIdPublished();
     throw error;
@@ -128,6 +136,8 @@ export async function writeId(
   const { database } = observation;
   const status = statusWithId(ctx, database, account);
   const clones = clonesOf(database.id, (cache.lookup?.found ?? []).filter((d) => !belongsToOther(ctx, d)));
+
+  // Compute the status as if the ID were already recorded. The real cache changes only once the write has succeeded.
   const recorded = { ...ctx, object: { ...object, status }, cache: new ExternalStateCache(view.now, clones) };
   recorded.cache.put(observation, view.now);
   const report = run.report;
@@ -136,6 +146,7 @@ export async function writeId(
   const ready = report.state === "Drifted" ? readiness(recorded, report.synced) : report.ready;
   const written = await new StatusWriter(run).write(object, statusOf(recorded, { ...report, ready }));
   if (written === undefined) return undefined;
+
   cache.putClones(clones);
   if (cache.observation === undefined || idOf(cache.observation) !== database.id) {
     cache.writeThrough(observation, observation.sentAt);
@@ -150,6 +161,7 @@ export function statusWithId(
   account: string | undefined,
 ): ExternalDatabaseStatus {
   const { object } = ctx;
+  // The resource starts with an existing database. Its other predecessors are then neither reported nor kept for it.
   const existed = object.status?.providerId === undefined &&
     (wasTakenOver(object, database) || requestedId(object) !== undefined);
   const copy = existed ? returningCopy(object, database) : {};
@@ -181,6 +193,7 @@ function returningCopy(object: ExternalDatabase, { tags, copy }: Database): Exte
     : {};
 }
 
+/** Returns the database that a lookup found, or else the cached database. Prefers a direct read of the same ID. */
 function databaseToRecord(ctx: Context): Present {
   const { observation, lookedUpAt } = ctx.cache;
   const find = hasNoId(ctx) ? discoveredDatabase : successorOf;
@@ -269,9 +282,13 @@ export async function clearId(run: OperationRun): Promise<void> {
       { code: "ProvisioningFailed" },
     );
   }
+
+  // The operator itself deletes a database that failed to provision. Any other missing database is lost.
   const failed = isDeleteRequested(ctx);
   const lost = failed ? undefined : object.status?.providerId;
+  // Someone may have restored the lost database under its name, and an empty database must not take its place.
   if (lost !== undefined) precondition("nameUnchanged", await findNameHolder(run) === undefined);
+
   const written = await new StatusWriter(run).write(object, {
     state: "Pending",
     incarnation: incarnationOf(object) + 1,
@@ -299,6 +316,7 @@ export async function clearId(run: OperationRun): Promise<void> {
       }),
     },
   });
+
   // A provisioning failure already has its own Event.
   if (written === undefined || lost === undefined) return;
   emit(env, written, {

@@ -1,6 +1,8 @@
 /**
  * Operations that delete or lock a database, either with its resource or after provisioning failed.
  *
+ * A lock keeps the data for the recovery window, so that the deletion can be undone. A delete is final.
+ *
  * @module
  */
 import { databaseAsHolder, resourceAsHolder } from "../../account/databases/left_behind.ts";
@@ -35,7 +37,10 @@ import { emit } from "../status/events.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { setRetained } from "./retain.ts";
 
-/** Before a delete is sent, writes the database's ID and the name of any final snapshot to the status. */
+/**
+ * Before a delete is sent, writes the database's ID and the name of any final snapshot to the status. After a crash,
+ * the missing database would otherwise seem dropped by someone else.
+ */
 export function recordIntent(run: OperationRun): Promise<void> {
   const { object } = run.ctx;
   const database = databaseOf(run.ctx);
@@ -56,21 +61,26 @@ export function deleteDatabase(run: OperationRun): Promise<void> {
     const leftBehind = await env.readLeftBehind(database, holder, { priority: "urgent", context: run.call });
     const ctx = stores.context();
     const { object } = ctx;
-    // If this fails, the statechart locks the database instead, and the purger waits for the bucket.
+
+    // Record the drop in the bucket, or the last backups would never expire. If the bucket fails, the statechart locks
+    // the database instead, and the purger waits for the bucket.
     if (mayDelete(ctx) && everAvailable(ctx) && !awaitsEndMarker(ctx)) {
       await env.backups.markEnded(database, run.signal);
     }
+
+    // Only an explicit `false` lifts the protection. If the field is unset, protection enabled at the provider holds.
     if (
       database.configuration?.deletionProtection && specOf(object).deletionProtection === false &&
       database.state === "Available"
     ) {
       await mutation.update(database.id, { deletionProtection: false });
     }
+
     if (leftUnrecordedCreate(ctx)) logUnrecorded(run, database.id);
     const snapshot = snapshotOf(object, database);
     const isAllowed = (now: Context) =>
       env.crd.isEstablished && snapshotOf(now.object, database) === snapshot;
-    // These go first, because nothing leads to them once the database is gone.
+    // The old databases of moves go first, because nothing leads to them once the live database is gone.
     for (const old of leftBehind) await mutation.purgeLeftBehind(old, isAllowed);
     const request = { finalSnapshot: snapshot, erasesReplaced: erasesReplaced(object) };
     await mutation.delete(database.id, request, isAllowed);
@@ -84,9 +94,12 @@ export function lock(run: OperationRun): Promise<void> {
   return unlessCrdIsDeleted(run, mayLock, async (mutation, database) => {
     // The policy was Retain earlier in this deletion. Remove the tag first, because it would prevent the purge.
     if (isRetained(database)) return await setRetained(mutation, database, false);
+    // An undelete reads the policies from a tag, so update that tag first. `setRetained` also writes the policies.
     if (database.state === "Available" && outdatedPolicies(ctx, database)) {
       return await setRetained(mutation, database, false);
     }
+
+    // The purge also drops replaced data, so a short window must not end the time in which a restore can be undone.
     const ownSeconds = parseDuration(recoveryWindowOf(stores.context().object)) / 1_000;
     const windowSeconds = Math.max(ownSeconds, promisedSeconds(database, stores.context().view.leftBehind));
     const locked = await mutation.lock(database.id, windowSeconds, () => env.crd.isEstablished);
@@ -130,6 +143,7 @@ function unlessCrdIsDeleted(
       const database = await mutation.readOwned();
       precondition("databaseState", database.state !== "Deleting");
       precondition("databaseOwned", database.problem?.kind !== "Conflict");
+      // Providers refuse a delete during a create or an update.
       precondition("databaseState", !isProvisioningOrUpdating(stores.context()));
       await work(mutation, database);
     });

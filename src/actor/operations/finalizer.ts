@@ -46,6 +46,7 @@ import { checkNamespaceSelector, notReturned } from "./authorize.ts";
 export async function addFinalizer(run: OperationRun): Promise<void> {
   const { env, stores, signal } = run;
   const { resource } = stores;
+  // Provisioning has already started, as when someone removed the finalizer, so the class is settled.
   if (!isNew(resource.object)) return await patchFinalizer(run);
   // The class cannot change after this patch, so check now that it allows the resource's namespace.
   const checked = env.classOf(resource.object);
@@ -84,10 +85,12 @@ async function patchFinalizer(run: OperationRun): Promise<void> {
   // The API server also refuses a new finalizer during a deletion, but that would be reported as a failure.
   precondition("finalizerUnchanged", finalizer);
   precondition("deletionUnchanged", !isTerminating(object));
+
   const className = env.classOf(object);
   const pin = patches.annotate(object.metadata, PINNED_CLASS, className);
   // Without room for the annotation, the status must record the class first.
   if (pin === undefined) await new StatusWriter(run).patch(object, { className }, { resourceVersion: true });
+
   try {
     await patchResource(run, "patch", [...finalizer, ...pin ?? [], ...startCopyRequest(object)]);
   } catch (error) {
@@ -95,7 +98,9 @@ async function patchFinalizer(run: OperationRun): Promise<void> {
     // Another operator process added the finalizer first. Wait in case it is creating the database.
     return log.reopenWindow(env.clock.monotonic());
   }
-  // An earlier create is possible if another process started the resource, or if the finalizer was removed.
+
+  // Let the create skip its search for an earlier database. The search stays necessary if another process started the
+  // resource, if the finalizer was removed, or if the resource may come from a backup.
   if (resource.seenSinceNew && isNew(object) && arrivedYoung(run)) log.proveNew(env.clock.monotonic());
 }
 
@@ -138,13 +143,16 @@ export async function removeFinalizer(run: OperationRun): Promise<void> {
   const incarnation = incarnationOf(object);
   const logOutcome = (outcome: LogEntry["outcome"]) =>
     stores.log.append({ kind: "removeFinalizer", outcome, at: env.clock.monotonic(), incarnation });
+  // The resource has already vanished, so there is nothing to patch. See ../removed_resource.ts.
   if (leftUnrecordedCreate(ctx)) return logOutcome("accepted");
 
   const cause = releaseCause(ctx);
   const id = object.status?.providerId;
   await releaseSecrets(env, ctx, cause, signal);
   if (id !== undefined && cause === "deleted") env.noteDeleted(id);
+
   const operations = [
+    // If someone has just corrected `status.providerId`, the patch must fail, or that database would be an orphan.
     ...patches.testRecordedId(object),
     ...sameSpec(object, cause),
     ...patches.removeFinalizer(object.metadata) ?? [],
@@ -161,6 +169,7 @@ export async function removeFinalizer(run: OperationRun): Promise<void> {
     return after;
   });
   logOutcome("accepted");
+
   // A drain warns about the databases that have no resource, and only a poll counts them.
   if (ctx.view.servers?.some(({ cordoned }) => cordoned)) env.requestPoll();
   const note = reportFinalizerRemoved(env, object, cause, ctx);

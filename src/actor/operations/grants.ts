@@ -1,6 +1,9 @@
 /**
  * Applies a class's adoption grants to names, and tells a tenant which grant it lacks.
  *
+ * A grant in `spec.adoption` lists IDs or names. Names need more care: servers A and B can each have a database
+ * `orders`, and a tenant can guess names to learn what other tenants have.
+ *
  * @module
  */
 import { type Database, ProviderError } from "../../providers/provider.ts";

@@ -29,9 +29,12 @@ export async function modify(run: OperationRun): Promise<void> {
     precondition("databaseState", database.state === "Available");
     const change = nextUpdate(stores.context(), database);
     precondition("stillWanted", !isEmpty(change));
+
     const { sizeGb } = change;
+    // A cloud instance whose storage is full may accept no other change until it has grown.
     const first = database.updates?.resizeFirst && sizeGb ? { sizeGb } : change;
     const accepted = await sendAny(mutation, database, first);
+
     stores.log.putUpdateAttempts(countAttempts(stores.log.updateAttempts, accepted, timestamp(env.clock)));
     stores.backoff.countAcceptedUpdate();
     const cause = isEdited(object) ? "the spec was edited" : "the database drifted from the spec";

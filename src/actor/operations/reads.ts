@@ -45,17 +45,21 @@ export async function observe(run: OperationRun): Promise<void> {
   env.metrics.cache(false);
   if (!isObserveOnly(object)) {
     await readRecorded(run);
+    // An import's remaining problems show only from inside the database, so the check needs a working login.
     if (isLoginCheckable(run.stores.context())) await checkImport(run, "followUp");
     return await explainFailedUpdates(run);
   }
+
   const { uid: namespaceUid } = await authorizeNamespace(env, object, signal);
   const observation = await readTarget(run, observedId(object) ?? "", namespaceUid);
   // After a blue/green switchover, a name in `spec.providerId` belongs to the replacement. Resolve it again.
   const { observeOnly, resolvedProviderId: resolved } = object.status?.internal ?? {};
   const replaced = observation.kind === "absent" || observation.database.updates?.retiredFrom !== undefined;
+  // `observeOnly` is unset if the resource owned the database before it began to observe. It then keeps that ID.
   if (replaced && observeOnly && resolved !== undefined && resolved.name === specOf(object).providerId) {
     await readTarget(run, resolved.name, namespaceUid, resolved.id);
   }
+
   if (observation.kind === "absent") return storeRead(run, observation);
   if (observation.database.tags[TAG.uid] !== object.metadata.uid) {
     await authorizeAccess(run, namespaceUid, observation.database);
@@ -68,14 +72,19 @@ export async function confirm(run: OperationRun): Promise<void> {
   const { env, stores, ctx } = run;
   const id = ctx.object.status?.providerId;
   if (id === undefined) return await lookup(run);
+
+  // "Not found" can lead to a new database or to the removal of the finalizer. It proves nothing if the credentials
+  // lead to another account, so checks of the account surround the reads.
   if (isNotFound(ctx)) await checkAccount(run);
   if (await readRecorded(run) !== undefined) return;
   if (!isTerminating(ctx.object)) await findNameHolder(run);
   await checkAccount(run);
   const { found } = await lookUp(run);
   stores.cache.putClones(clonesOf(id, found.filter((d) => !belongsToOther(ctx, d))));
+
+  // Each read from a database server checks the server's identity, so no check of the account needs to follow.
   if (wasDeletedOnServer(ctx)) return;
-  // After the operator's own delete, only this check remains, so do not wait for the next periodic one.
+  // After the operator's own delete, only the account check holds up the finalizer, so run that check now.
   const deleted = isTerminating(ctx.object) && stores.log.sent("delete", id)?.outcome === "accepted";
   if (deleted && found.length === 0) await checkAccount(run, 0);
   else if (expectedAccount(ctx) !== undefined) env.requestAccountCheck();

@@ -1,6 +1,9 @@
 /**
  * Rebuilds the lost record of a database on a database server from the resource that records its ID.
  *
+ * The record holds the database's tags. Without the record, the database has no known owner, and the operator cannot
+ * manage it. If the class sets `rebuildRecords`, the resource's status counts as proof of ownership.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -29,6 +32,7 @@ export function rebuildRecord(run: OperationRun): Promise<void> {
     if (recorders.some(({ metadata }) => metadata.uid !== object.metadata.uid)) {
       throw new OperationError("taken", `Another resource also records database ${quote(database.id)}`);
     }
+
     const tags = {
       ...createRequestOf(object, env.clusterId(), namespace.uid, true).tags,
       [TAG.original]: originalTag(database),
@@ -36,7 +40,9 @@ export function rebuildRecord(run: OperationRun): Promise<void> {
       [TAG.timeline]: object.status?.internal?.timeline ?? null,
       [TAG.adopted]: isAdopted(object) ? object.metadata.uid : null,
     };
-    // The new record starts at generation 0, which must not pass for a lost restore.
+
+    // The new record starts at generation 0. Forget the generations of earlier restores, or ../status/lost_restores.ts
+    // would report those restores as lost.
     const transferHistory = object.status?.transferHistory?.map(({ generation: _, ...entry }) => entry);
     await new StatusWriter(run).patch(object, { transferHistory });
     await mutation.tag("adopt", database, tags, undefined, { sameTenant: true });

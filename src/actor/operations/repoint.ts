@@ -48,6 +48,9 @@ export function repoint(run: OperationRun): Promise<void> {
   if (target !== undefined && (intent ?? target) === target) {
     return exclusively(env, target, object, () => guardedMutation(run, options, (m) => advance(m, target)));
   }
+
+  // The user has reverted `spec.providerId`, or named a third database. Give up the unfinished target, which may
+  // already have the resource's tags, and take the previous database back.
   return guardedMutation(run, options, async (mutation) => {
     if (intent !== undefined) await retainTarget(mutation, intent, true);
     await setRetained(mutation, await readPrevious(mutation), false);
@@ -66,10 +69,14 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
   }
   const adoption = await prepareAdoption(mutation, target);
   requireSuitable(run, target, adoption.database);
+
+  // Save the intent before any tag changes, so that an undo or a deletion knows of both databases. The statechart then
+  // runs this operation again.
   if (object.status?.internal?.repointingTo === undefined) {
     return void await new StatusWriter(run).patch(object, { internal: { repointingTo: target } });
   }
 
+  // The previous database stays, so save its password, and retain it so that it is no orphan.
   await archiveCredentials(env, object, signal);
   await setRetained(mutation, await readPrevious(mutation), true, true);
   const observation = await writeOwnerTags(mutation, adoption);

@@ -1,6 +1,9 @@
 /**
  * Resolves a name in `spec.providerId` to a database ID.
  *
+ * A user can write a name, such as `orders`, where the operator compares IDs. The name can later pass to another
+ * database, so the status keeps the ID that the name led to.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -28,9 +31,10 @@ export async function readTarget(
   knownId: string = target,
 ): Promise<Observation> {
   const { object, view } = run.ctx;
-  // A tenant can guess the names on database servers. Without a grant, it must not learn how many servers have one.
+  // A tenant can guess the names on database servers. Without a grant, no error may reveal which names exist.
   const mayKnow = view.servers === undefined || knownId === object.status?.providerId ||
     isListed(run, object.spec.providerId ?? target);
+  // A manifest can still have the ID from before a move or a recovery. Follow that ID to the live database.
   const id =
     view.predecessors?.find(({ database }) =>
       database && isLiveSide(database) && hasFormerId(database, target)
@@ -39,14 +43,18 @@ export async function readTarget(
   if (observation === undefined) throw accessRefused(run, target);
   if (observation.kind === "absent" || observation.database.id === knownId) return observation;
   const { database } = observation;
+
+  // The tenant can read the status, so check its access before the ID goes there.
   if (database.tags[TAG.uid] !== object.metadata.uid) {
     await authorizeAccess(run, namespaceUid, database).catch((error: unknown) => {
       const isRefused = error instanceof OperationError && error.errorClass === "taken";
       throw isRefused ? accessRefused(run, target) : error;
     });
   }
+
   const resolvedProviderId = { name: target, id: database.id };
   const written = await new StatusWriter(run).patch(object, { internal: { resolvedProviderId } });
+  // An outdated CRD drops the field, and the statechart would resolve the name forever.
   if (written !== undefined && written.status?.internal?.resolvedProviderId === undefined) {
     throw new OperationError(
       "rejected",

@@ -1,6 +1,9 @@
 /**
  * Marks a database as retained: it outlives its resource and can be adopted again.
  *
+ * Without the tag, the database would be reported as an orphan. A *superseded* database is a retained database that
+ * its resource has switched away from (repoint.ts).
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -24,6 +27,7 @@ export function retain(run: OperationRun): Promise<void> {
   return guardedMutation(run, { priority: "urgent", isWanted: keepsDatabase }, async (mutation) => {
     if (repointingTo !== undefined) await retainTarget(mutation, repointingTo);
     const database = await readRecorded(run);
+    // Someone has renamed the database unnoticed. The statechart must record the new name first.
     precondition("nameUnchanged", database === undefined || !isRenamed(run.ctx.object, database));
     await setRetained(mutation, database, true);
     mutation.log("retain", providerId, database === undefined ? "refused" : "accepted");
@@ -53,11 +57,13 @@ export async function setRetained(
 ): Promise<void> {
   const { ctx } = mutation.run;
   if (database === undefined || ownership(ctx, database) !== "ours") return;
+
+  // The tags are all that remains of a deleted resource's policies, and an undelete reads them.
   const policies = isTerminating(ctx.object) && outdatedPolicies(ctx, database);
   const isTagged = !policies && isRetained(database) === retained && isSuperseded(database) === superseded;
   if (database.state === "Deleting" || (isTagged && !database.lock)) return;
   try {
-    // The resource wants to keep the database, so a purge must not follow.
+    // This request also unlocks a locked database, which would otherwise be purged although it is to be kept.
     await mutation.tag("tag", database, {
       [TAG.retained]: retained ? ctx.object.metadata.uid : null,
       ...(isSuperseded(database) !== superseded &&

@@ -97,6 +97,8 @@ export async function runOperation(
   } catch (thrown) {
     error = thrown instanceof SupersededError ? thrown : toOperationError(thrown);
   }
+
+  // A failure is recorded further down, because its history entry includes the delay of the retry.
   if (signal.aborted || !(error instanceof OperationError)) record?.(error);
   if (signal.aborted) return error;
 
@@ -107,6 +109,7 @@ export async function runOperation(
     backoff.clear(operation);
     return error;
   }
+
   backoff.forgetIfClassChanged(operation, run.ctx.view);
   backoff.fail(operation, error, now, random);
   record?.(error);

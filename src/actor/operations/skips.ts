@@ -2,6 +2,9 @@
  * Records which earlier databases a resource has skipped, so that the decision still applies after the
  * annotation is removed or the resource is deleted.
  *
+ * Suppose that the server of `orders` is lost, and its team skips the backups to start with an empty database. If only
+ * the annotation said so, a later resource named `orders` would wait for the old data again.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -36,6 +39,7 @@ export function recordSkips(run: OperationRun): Promise<void> {
         throw new OperationError("rejected", `The provider did not store the tag ${TAG.skipped}`);
       }
     }
+
     const tenant = tenantIn(database);
     for (const { lost, reason } of unrecordedDismissals(stores.context())) {
       await env.backups.dismiss(lost.series[0]!, reason, tenant, signal);
@@ -71,6 +75,7 @@ export async function recordRestored(
   if (backup === undefined || kind === "Copy") return {};
   const isOther = ({ databaseKey }: { databaseKey: string }) =>
     databaseKey !== databaseKeyOf(firstIdOf(target));
+
   try {
     const series = await env.backups.use(object, signal, (catalog) => {
       const [loaded] = catalog.withBackup(object.metadata.namespace, backup);
@@ -78,6 +83,7 @@ export async function recordRestored(
         each.databaseKey === loaded?.databaseKey && isTrusted(each) && !each.isRenamed
       );
     });
+    // A database that a server still has is not lost, and needs no marker.
     if (series !== undefined && isOther(series) && !view.isHeld?.(series.databaseKey)) {
       await env.backups.dismiss(series, "Restored", tenantIn(target), signal);
     }
@@ -90,9 +96,12 @@ export async function recordRestored(
       error: error.message,
     });
   }
+
   const { lost } = situationOf(stores.context());
   const loaded = view.backups?.series?.filter(({ backups }) => backups.some(({ id }) => id === backup)) ?? [];
-  // If the same database was restored before, that has already replaced the data of the one that it went into.
+  // Skip the database whose backup was loaded. If it was restored before, that restore replaced the data of the
+  // database that it went into. The marker does not name that database, so skip each lost database with no backup since
+  // that restore.
   const restored = lost.filter(isOther).filter(({ databaseKey, series }) =>
     databaseKey === loaded[0]?.databaseKey || lastBackupTime(...series) < lastRestoreTime(loaded)
   );

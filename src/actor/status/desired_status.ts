@@ -1,6 +1,9 @@
 /**
  * Builds and compares resource statuses. Timestamps are added when a status is written.
  *
+ * The status is also the operator's memory across restarts, mostly in `status.internal`. The cache is empty after a
+ * restart, so a new status starts from the previous status, and changes only what the operator has learned.
+ *
  * @module
  */
 import { ANNOTATION, MAX_CONDITION_MESSAGE, TAG } from "../../api/constants.ts";
@@ -102,11 +105,13 @@ export function statusOf(ctx: Context, stateReport: StateReport): TimelessStatus
     case "none":
       break;
     case "unseen": {
+      // Nothing new is known about the storage use, so the last verdict stays.
       const quota = before.conditions?.find(({ type }) => type === "WithinQuota");
       if (quota !== undefined) conditions.push(withoutTime(quota));
       break;
     }
     case "hidden":
+      // The database may be another tenant's, so its address and other details stay out of the status.
       followDatabase(status, ctx, recorded.database);
       break;
     case "shown": {
@@ -117,9 +122,11 @@ export function statusOf(ctx: Context, stateReport: StateReport): TimelessStatus
       if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
     }
   }
+
   const backups = backedUp(ctx);
   if (backups !== undefined) conditions.push(condition("BackedUp", backups, object));
   conditions.push(...progressConditions(object, report, main));
+
   // MassAbsence means that many databases seem to be missing at once, so this one may still exist. Clear
   // `deletingProviderId`, which marks a delete as started. Otherwise, a restarted operator would assume that
   // its own delete removed the database, and would remove the finalizer.
@@ -139,6 +146,7 @@ function progressConditions(
   report: StateReport,
   main: Record<"ready" | "synced", TimelessCondition>,
 ): TimelessCondition[] {
+  // A backup changes nothing, so deployment tools must see the same health as before the backup.
   if (isOnlyBackingUp(object, report)) {
     return (object.status?.conditions ?? []).filter(({ type }) => type === "Stalled").map(withoutTime);
   }
@@ -157,8 +165,11 @@ function followDatabase(status: Draft, { object, log }: Context, database: Datab
   const { internal } = status;
   if (database.tags[TAG.uid] === object.metadata.uid) {
     drop(internal, "observeOnly");
+    // A resource from a cluster backup has a new UID. Once the database has that UID, the resource must stop counting
+    // as restored, or it could take the database back from a later owner (`mayReclaim`).
     if (internal.resourceUid !== undefined) internal.resourceUid = object.metadata.uid;
     if (database.identifier !== undefined) status.identifier ??= database.identifier;
+    // Copy what the tags say about the database's past, because the tags are lost if the server is.
     Object.assign(internal, earlierIds(object, database));
     if (TAG.timeline in database.tags) internal.timeline = database.tags[TAG.timeline];
     else drop(internal, "timeline");
@@ -166,6 +177,8 @@ function followDatabase(status: Draft, { object, log }: Context, database: Datab
       internal.skipped = skipRecord([], database.tags[TAG.skipped], internal.skipped);
     }
   }
+
+  // The database works and is to stay, so the notes about replacing a failed database no longer apply.
   if (database.state === "Available" && object.metadata.deletionTimestamp === undefined) {
     drop(internal, "provisioningFailures");
     drop(internal, "deletingProviderId");
@@ -176,6 +189,7 @@ function followDatabase(status: Draft, { object, log }: Context, database: Datab
   if (policiesOf(object).deletion !== "Snapshot" && database.state !== "Deleting") {
     drop(status, "finalSnapshot");
   }
+
   // Drift cannot be computed from an invalid spec.
   const attempts = specProblem(object) === undefined
     ? openAttempts(log.updateAttempts, desiredSpec(object), database)
@@ -188,6 +202,7 @@ function followDatabase(status: Draft, { object, log }: Context, database: Datab
 export function earlierIds(object: ExternalDatabase, database: Database): InternalStatus {
   const name = specOf(object).providerId;
   const requested = requestedId(object);
+  // A recovery can start without an ID in the status, while `spec.providerId` holds the database's name.
   const isOwnName = object.status?.providerId === undefined && requested === database.databaseName;
   const isOutdated = name !== undefined && (isOwnName || hasFormerId(database, requested));
   const firstProviderId = database.tags[TAG.firstId];
@@ -233,6 +248,8 @@ function rememberChoices(status: Draft, { object, view }: Context): void {
     if (hasFinalizer(object)) internal.resourceUid ??= object.metadata.uid;
     return;
   }
+
+  // The note said which server received the create. The ID now says so.
   drop(internal, "server");
   internal.rememberedPolicies = rememberedPolicies(object, supportsUndelete(view));
   if (requestedId(object) === providerId) {
@@ -256,11 +273,14 @@ function setRestorePoints(status: Draft, ctx: Context): void {
   const points = withPoints(status, { backups, leftBehind: leftBehindStatus(ctx) });
   if (points !== undefined) status.restorePoints = points;
   else drop(status, "restorePoints");
+
+  // If the class no longer has backups, no restore point shows the time of the last backup, so keep that time.
   const unlisted = backups.length === 0 && ctx.view.backups?.series === undefined
     ? lastBackupAt(ctx)
     : undefined;
   if (unlisted !== undefined) status.internal.lastBackupAt = unlisted;
   else drop(status.internal, "lastBackupAt");
+
   const backedUpAt = lastBackupIn(ctx, status);
   if (backedUpAt !== undefined) status.lastBackupAt = backedUpAt;
   else drop(status, "lastBackupAt");
@@ -269,6 +289,7 @@ function setRestorePoints(status: Draft, ctx: Context): void {
   else drop(status.internal, "lastBackup");
   if (latest !== undefined) status.latestBackup = latest;
   else drop(status, "latestBackup");
+
   const newest = newestData(ctx);
   if (newest !== undefined || offersRecovery(ctx.object)) Object.assign(status, recoveryOffer(ctx, newest));
 }

@@ -80,6 +80,7 @@ export function emitRecorded(
       ];
     return emit(env, after, { type: "Normal", reason, action: "Record", note });
   }
+
   const reason = howRecorded(ctx, after, database, created);
   const found = reason === "Recorded" ? ", found by this resource's UID tag" : "";
   emit(env, after, {
@@ -88,6 +89,8 @@ export function emitRecorded(
     action: RECORDED[reason],
     note: `${reason} database ${quote(id)} (${engine} ${version}, ${sizeGb} GiB)${found}.`,
   });
+
+  // The remaining Events explain the operator's choice of a database. With `spec.providerId`, the user chose.
   if (requestedId(after) !== undefined) return;
   if (reason !== "Undeleted" && specProblem(after) === undefined && isServerNewer(after.spec, database)) {
     emit(env, after, {
@@ -184,6 +187,7 @@ function emitSyncEvent(env: OperationEnv, before: ExternalDatabase, after: Exter
     return;
   }
   if (is.status === "True") return; // Waiting for readiness needs no warning.
+
   // Report an existing problem again when it starts to block deletion.
   const deletionStarted = before.status?.state !== "Deleting" && after.status?.state === "Deleting";
   if ((was?.reason === is.reason && !deletionStarted) || QUIET.has(is.reason)) return;

@@ -1,6 +1,9 @@
 /**
  * Corrects the result of a restore that its server has lost, as in a failover to a replica that lagged.
  *
+ * The status would go on saying `Complete` while applications see the data from before the restore. Each restore
+ * raises the record's generation, and the status keeps that number, so a lower number in the record reveals the loss.
+ *
  * @module
  */
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";

@@ -1,6 +1,9 @@
 /**
  * Writes the status of one resource.
  *
+ * If the operator is upgraded and its CRD is not, the API server silently drops the status fields that it does not
+ * know. An operation would then rely on a note that was never saved. So each response is compared with the write.
+ *
  * @module
  */
 import { droppedFields, outdatedCrdMessage } from "../../api/dropped_fields.ts";
@@ -34,9 +37,11 @@ export class StatusWriter {
   /** Returns whether the status needs a write. */
   static isOutdated(ctx: Context, report: StateReport): boolean {
     if (report.synced.transient || ctx.resource.removed) return false;
+    // Only another write shows whether the CRD has been upgraded.
     if (ctx.resource.droppedFields.length > 0) return true;
     const status = statusOf(ctx, report);
     const { object } = ctx.resource;
+    // If the deletion ends within seconds, the resource disappears, so a new `providerState` is not yet worth a write.
     const deletion = ctx.log.sent("delete");
     const endsSoon = deletion?.outcome === "accepted" && ctx.view.now - deletion.at < SHORT_DELETION_MS;
     return changedStatusFields(object.status, status).some((field) => !endsSoon || field !== "providerState");

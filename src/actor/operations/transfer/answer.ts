@@ -1,5 +1,9 @@
 /**
- * The three answers to a new request: a refusal, the result of a check, or its acceptance.
+ * Answers a request for a transfer, which the plugin writes as an annotation. The answer goes to `status.transfer`.
+ *
+ * A *check* asks whether the transfer would work, and reports the data's generation. The real request names that
+ * generation, so that an old annotation from Git cannot repeat a restore. Either can be *refused*. Copies, scheduled
+ * backups and trials have no such request, and are only ever *accepted*.
  *
  * @module
  */
@@ -56,6 +60,8 @@ export function checkTransfer(run: OperationRun): Promise<void> {
       attemptTo(ends.targets[0]),
       (source, options) => source.describe(options),
     ).catch(refuseUnreadableCopy(run, intent));
+
+    // A move or a recovery can have several servers to choose from. If a server refuses, try the next.
     const refusals: string[] = [];
     let fixable: ProviderError | undefined;
     for (const target of ends.targets) {
@@ -74,11 +80,13 @@ export function checkTransfer(run: OperationRun): Promise<void> {
         refusals.push(`It cannot go to ${server.endpoint}: ${sentence(error.message)}`);
       });
       if (result === undefined) continue;
+
       const message = server && `The new server is ${server.endpoint}, with PostgreSQL ${server.version}.`;
       const time = timestamp(run.env.clock);
-      // The plugin compares the offer with its plan, which it may have made from an older status.
+      // The plugin may have planned a recovery from an older status, so also publish which data is newest now.
       const ctx = run.stores.context();
       const notices = [
+        // This warning says that another timeline's backups hold other rows, which bears on the choice of a backup.
         ...ends.source.backup === undefined ? [] : olderTimelineNotices(ctx),
         ...result.notices,
       ];
@@ -88,6 +96,8 @@ export function checkTransfer(run: OperationRun): Promise<void> {
         recoveryOffer(ctx, newestData(ctx)),
       );
     }
+
+    // No target works. Prefer an error that comes with the SQL that fixes it.
     throw fixable ?? new OperationError("rejected", refusals.join(" "));
   });
 }
@@ -126,6 +136,7 @@ function otherDatabaseIn(intent: TransferRequest, namespace: string): string | u
 
 /** Opens a transfer. If the database's record already has the request, follows what became of it. */
 export function acceptTransfer(run: OperationRun): Promise<void> {
+  // No annotation is waiting, so the transfer comes from the spec or from the backup schedule.
   if (!isUnanswered(run.ctx.object)) {
     return kindOf(run.ctx) === "Copy" ? acceptCopy(run) : acceptScheduled(run);
   }
@@ -139,6 +150,9 @@ export function acceptTransfer(run: OperationRun): Promise<void> {
       (on) => on.decidingDatabase((target, options) => target.accept(intent.generation ?? 0, options)),
     );
     const accepted = { ...first, attempt, failures: 0, time: timestamp(run.env.clock) };
+
+    // The status may have lost the answer to this request. If the bucket already has its backup, take no second
+    // backup.
     const taken = intent.kind === "Backup"
       ? await run.env.backups.use(
         run.ctx.object,
@@ -154,16 +168,19 @@ export function acceptTransfer(run: OperationRun): Promise<void> {
         dataTime: taken.dataTime,
       });
     }
+
+    // The record says that the request has ended. If it committed, the abort finds that out and finishes the transfer.
     if (outcome !== "open") {
       const message = "The server has already ended this request.";
       return await writeTransfer(run, { ...accepted, phase: "Aborting", next: "Failed", message });
     }
+
     await writeTransfer(run, { ...accepted, phase: "Queued" });
     emitStarted(run, accepted);
   });
 }
 
-/** Takes the turn. Whatever is in the way then fails the attempt, so that `BackedUp` reports it. */
+/** Queues a scheduled backup or trial without checks. A blocker then fails the attempt, which `BackedUp` reports. */
 async function acceptScheduled(run: OperationRun): Promise<void> {
   const { env, ctx } = run;
   const next = nextScheduled(ctx);
@@ -208,7 +225,7 @@ async function acceptCopy(run: OperationRun): Promise<void> {
   emitStarted(run, transfer);
 }
 
-/** Runs `work` for the request in the annotation, and refuses that if no retry can help. */
+/** Runs `work` for the request in the annotation. A person is waiting, so a lasting error becomes a refusal. */
 async function answer(
   run: OperationRun,
   work: (intent: TransferRequest, id: string) => Promise<void>,
@@ -238,7 +255,7 @@ async function refuse(run: OperationRun, message: string, fixes?: readonly SqlFi
   const kind = requestOf(ctx.object)?.kind;
   await writeTransfer(run, { phase: "Refused", kind, request, time: timestamp(env.clock), message, fixes });
   const { action } = TRANSFER_WORDS[kindOf(ctx)];
-  // Someone could run a statement that was cut.
+  // An Event's text is truncated, and someone could run an SQL statement that was cut off.
   const note = message.length > MAX_LINE ? "The cause and the fix are in status.transfer.message." : message;
   emit(env, ctx.object, { type: "Warning", reason: `${action}Refused`, action, note: oneLine(note) });
 }

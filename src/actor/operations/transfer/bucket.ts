@@ -1,6 +1,9 @@
 /**
  * The bucket's part in a transfer: the source of a backup's data, the target of a backup, and the record of a trial.
  *
+ * A backup has three steps: the operator writes a description, the Job uploads the dump, and the operator writes the
+ * manifest. Only the manifest makes the backup count, so an interrupted upload is never offered for a restore.
+ *
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
@@ -87,7 +90,9 @@ export function beginBackup(
     throw new OperationError("rejected", "The database is missing. See the resource's conditions.");
   }
   const { id, engine, version, endpoint, tags, transfers: { generation = 0, recreatedAt } = {} } = database;
-  // The resource would never find such a backup, and so would take one after another.
+
+  // A backup with another namespace's UID is another tenant's. The resource would never find it, and so would take
+  // backup after backup.
   const namespaceUid = tags[TAG.namespaceUid];
   if (namespaceUid !== (run.stores.resource.namespaceUid ?? namespaceUid)) {
     throw new OperationError(
@@ -95,6 +100,7 @@ export function beginBackup(
       "The database is recorded for a namespace with another UID. Ask an administrator to check whose it is.",
     );
   }
+
   const description: BackupDescription = {
     database: {
       id,
@@ -111,6 +117,7 @@ export function beginBackup(
     changesOwners,
     obstacle: obstacle && { ...obstacle, message: oneLine(obstacle.message) },
   };
+
   const folder = folderOf(run, transfer);
   return run.env.backups.use(run.ctx.object, run.signal, async (catalog) => {
     await catalog.write(`${folder}/${FILES.description}`, description, run.signal);
@@ -128,6 +135,7 @@ export async function commitBackup(
   const { kind, request, time, dataTime = time } = transfer;
   const folder = folderOf(run, transfer);
   await env.backups.use(run.ctx.object, signal, async (catalog) => {
+    // An earlier call wrote the manifest, but the status did not advance.
     if (backupsOf(run.stores.context())?.some((each) => each.folder === folder)) return;
     const digests = digestsSchema.safeParse(tryParseJson(job?.streamerResult ?? "")).data;
     if (job?.phase !== "Succeeded" || digests === undefined) throw lostResult();
@@ -135,6 +143,7 @@ export async function commitBackup(
     if (!hasFiles({ digests }, (name) => objects.find(({ key }) => key === `${folder}/${FILES[name]}`))) {
       throw new OperationError("rejected", "The bucket lacks a part of what the Job uploaded.");
     }
+
     const { database, obstacle, prerequisites, changesOwners } = await readDescription(
       catalog,
       folder,
@@ -164,6 +173,7 @@ export async function commitTrial(
   job: JobState | undefined,
 ): Promise<void> {
   const { env, stores, signal } = run;
+  // Only a loaded dump or bad data says anything about the backup. A vanished Job must not count as a pass.
   if (job?.phase !== "Succeeded" && job?.failure !== "badData") throw lostResult();
   const trial: Trial = {
     time: new Date(env.clock.now()).toISOString(),
@@ -172,6 +182,7 @@ export async function commitTrial(
       { error: oneLine(sentence(withoutUnsafe(job.message ?? "The load failed"))) }),
   };
   await env.backups.use(run.ctx.object, signal, async (catalog) => {
+    // Read the bucket again, because the backup may have been removed while the Job ran.
     const { metadata } = run.ctx.object;
     await catalog.listName(metadata, "trusted", catalog.tick(), signal);
     await catalog.readSeries(catalog.named(metadata).filter(isTrusted), "all", signal);

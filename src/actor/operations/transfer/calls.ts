@@ -1,6 +1,9 @@
 /**
  * Sends a transfer's calls to its source, its target and its Job.
  *
+ * A call such as `prepare` or `commit` is `guarded`, so that a restore that was just canceled does not commit. A call
+ * that ends a transfer is not: a move must let its writers back in even if the resource is paused.
+ *
  * @module
  */
 import type { MutationCall, ProviderClient } from "../../../account/calls/client.ts";

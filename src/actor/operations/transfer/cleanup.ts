@@ -2,6 +2,10 @@
  * Aborts an attempt, and cleans up after any. This removes only what the operator made for the transfer, so it also
  * runs for a resource that is suspended or being deleted.
  *
+ * An abort can race with a commit whose response was lost. So the operator asks the *deciding database*, whose record
+ * has the outcome: the source of a move, or else the target. `next` is the phase that follows the cleanup, and
+ * `Queued` there means another attempt.
+ *
  * @module
  */
 import { BACKUP_PREFIX } from "../../../api/backups.ts";
@@ -45,15 +49,18 @@ import { StatusWriter } from "../../status/status_writer.ts";
 import { ending, jobName, onSource, onTarget, readUnlessLost, refOf } from "./calls.ts";
 import { advance, bounded, failAttempt, lasting, writeTransfer } from "./status.ts";
 
-/** Makes sure that the attempt never commits. If the database's record says that it already has, it goes on. */
+/** Makes sure that the attempt never commits. If it has already committed, the transfer is finished instead. */
 export async function abortTransfer(run: OperationRun): Promise<void> {
   const { env, ctx, stores } = run;
   const transfer = await recordAbort(run);
   precondition("sameTransfer", transfer.phase === "Aborting");
+  // The decision is saved, and the rest waits for the provider. The deletion of an abandoned resource must not wait.
   if (!canCallProvider(stores.context()) && !isAbandoned(ctx)) return;
   const { next, message } = transfer;
+
   if (commitsInBucket(transfer.kind)) {
-    // Only the operator writes a manifest, and one that arrives late still describes a complete backup.
+    // A backup or a trial has nothing to abort on the server. Only the operator writes a manifest, and a manifest that
+    // arrives late still describes a complete backup.
     const isListed = backupsOf(stores.context())?.some(({ id }) => id === transfer.backup);
     return void await advance(
       run,
@@ -65,15 +72,18 @@ export async function abortTransfer(run: OperationRun): Promise<void> {
       }),
     );
   }
+
   const decidingDatabase = decidingDatabaseOf(refOf(run, transfer));
   if (isGone(ctx.view, decidingDatabase)) {
-    // If that server returns, its record shows an untracked transfer, which then gets its true outcome.
+    // The class no longer lists the server, so no retry can work. If the server returns, its record still shows the
+    // transfer, which then gets its true outcome (`untrackedTransfer`).
     return void await advance(run, transfer, {
       phase: "CleaningUp",
       next: next === "Queued" ? "Failed" : next,
       message,
     });
   }
+
   const outcome = await onTarget(
     run,
     transfer,
@@ -83,13 +93,19 @@ export async function abortTransfer(run: OperationRun): Promise<void> {
     .catch((error: unknown) => isAbsent(error) ? "aborted" : Promise.reject(error))
     .catch(giveUpIfAbandoned(run, transfer, "request"));
   stores.cache.invalidate(env.clock.monotonic());
+
+  // The abort came too late. Reporting a cancellation would hide that the data has changed.
   if (outcome === "committed") return void await advance(run, transfer, { phase: "Finishing" });
+  // Another attempt needs an open request. The provider ends a move whose writers were already stopped.
   const result = next === "Queued" && outcome !== "open" ? "Failed" : next;
   await advance(run, transfer, { phase: "CleaningUp", next: result, message });
   await readUnlessLost(run); // This makes the database Ready again.
 }
 
-/** The Job is read again, because the outage that a full disk causes can cancel a trial before its failure is seen. */
+/**
+ * Notes a trial that filled the server's disk, so that it is not soon repeated. The Job is read again, because the
+ * outage from a full disk can cancel the trial before its failure is seen.
+ */
 async function diskFullStatus(
   { env, signal }: OperationRun,
   transfer: OpenTransfer,
@@ -103,12 +119,15 @@ async function diskFullStatus(
 /** Records the decision first, so that it stands if the cause goes away while the server is unreachable. */
 async function recordAbort(run: OperationRun): Promise<OpenTransfer> {
   const transfer = openTransfer(run.ctx.object);
+  // Only the server's record shows the transfer, as after the status was erased.
   if (transfer === undefined) {
     const untracked = untrackedTransfer(run.ctx);
     precondition("sameTransfer", untracked);
     await writeTransfer(run, untracked);
     return untracked;
   }
+
+  // A final decision stands. A planned retry can still be called off, for example by a cancellation.
   if (transfer.phase === "Aborting" && transfer.next !== "Queued") return transfer;
   const interruption = interruptionOf(run.ctx, transfer);
   if (interruption !== undefined) return await advance(run, transfer, { phase: "Aborting", ...interruption });
@@ -129,6 +148,7 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
   await removeLeftovers(run, transfer);
   const { next, message } = transfer;
   if (next === "Queued") return void await advance(run, transfer, { phase: next, message });
+
   const ended = bounded<EndedTransfer>({
     ...lasting(run, transfer),
     phase: next,
@@ -136,6 +156,7 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
     message: next === "Complete" ? completion(run, transfer) : message,
   });
   if (isScheduled(ended.kind)) return await endScheduled(run, ended.kind, ended);
+
   const earlier = object.status?.transferHistory?.filter(({ request }) => request !== ended.request) ?? [];
   const current = run.stores.context();
   const restorePoints = restorePointsStatus(current);
@@ -151,6 +172,7 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
 function transferHistoryEntry({ ctx }: OperationRun, ended: EndedTransfer): TransferHistoryEntry {
   const { attempt: _attempt, sourceBytes: _bytes, ...entry } = ended;
   const { uid: _uid, className: _class, ...source } = ended.source;
+  // The generation reveals later whether a failover has lost the restore. See ../../status/lost_restores.ts.
   const hasSwapped = ended.phase === "Complete" && (ended.kind === "Restore" || ended.kind === "Undo");
   const record = hasSwapped ? presentDatabase(ctx)?.transfers : undefined;
   return { ...entry, source, ...(record && { generation: record.generation }) };
@@ -158,6 +180,8 @@ function transferHistoryEntry({ ctx }: OperationRun, ended: EndedTransfer): Tran
 
 async function endScheduled(run: OperationRun, kind: ScheduledKind, ended: EndedTransfer): Promise<void> {
   const { resource: { object }, backoff } = run.stores;
+  // A requested backup that had to wait for the scheduled backup must not expire because of that wait.
+  // It waits only if the scheduled backup has been canceled too often to give way again.
   if (isUnanswered(object) && !backupGivesWay(object)) backoff.noteHeldRequest(run.env.clock.monotonic());
   const change = { internal: { scheduledTransfer: undefined, ...scheduleChange(run, kind, ended) } };
   precondition("resourceExists", await new StatusWriter(run).patch(object, change));
@@ -177,6 +201,7 @@ function scheduleChange(
         ? { trialFailure: undefined, diskFull: undefined }
         : { backupFailure: undefined, canceledBackups: undefined };
     case "Canceled":
+      // After too many cancellations, a backup stops giving way to other work, or it might never finish.
       return kind === "Trial" ? {} : { canceledBackups: (earlier.canceledBackups ?? 0) + 1 };
     case "Failed": {
       const count = (earlier[FAILURE_FIELD[kind]]?.count ?? 0) + 1;
@@ -192,6 +217,7 @@ async function removeLeftovers(run: OperationRun, transfer: OpenTransfer): Promi
   const steps = {
     // First, so that the dump stops holding locks in the source.
     [`login to database ${quote(source.providerId)}`]: async () => {
+      // A backup is read from the bucket, without a login.
       if (source.backup !== undefined) return;
       const isOwn = source.className === env.client.databaseClass;
       if (isOwn && isGone(ctx.view, source.providerId)) return;
@@ -207,6 +233,8 @@ async function removeLeftovers(run: OperationRun, transfer: OpenTransfer): Promi
     [`login and incomplete data in ${quote(target)}`]: () =>
       isGone(ctx.view, target) ? undefined : onTarget(run, transfer, (end, options) => end.discard(options)),
   };
+
+  // Try every step, so that an unreachable server does not keep the Job or the other login alive.
   const errors: unknown[] = [];
   for (const [what, step] of Object.entries(steps)) {
     await Promise.try<unknown, []>(step).catch((error: unknown) => {
@@ -224,7 +252,7 @@ function mayGiveUp(
   transfer: OpenTransfer,
   operation: "abortTransfer" | "cleanUpTransfer",
 ): boolean {
-  // An earlier failure shows that the time was not only spent waiting.
+  // Require an earlier failure, because the time may have passed without any try, as while the operator was down.
   const hasTried = ctx.backoff.failures[operation] !== undefined;
   return isAbandoned(ctx) || (hasTried && Math.abs(env.clock.now() - phaseTime(transfer)) > CLEANUP_MS);
 }
@@ -236,11 +264,11 @@ function completion({ ctx }: OperationRun, transfer: OpenTransfer): string {
   if (kind === "Move") {
     return `${what}. The old one, ${source.providerId}, stays closed on its server, as a restore point.`;
   }
-  // A closed database's data is older than its dump.
+  // Replaced or left-behind data is older than its dump, so the time of the dump would mislead.
   return dataTime === undefined || source.replaced !== undefined ? `${what}.` : `${what} as of ${dataTime}.`;
 }
 
-/** The one rule for notices: they stay in the status, and those of a complete transfer are also a Warning. */
+/** Emits the result as an Event. Notices become a Warning only if the transfer took effect. */
 function emitResult(
   { env, ctx: { object } }: OperationRun,
   { kind, phase, message = "", notices }: EndedTransfer,

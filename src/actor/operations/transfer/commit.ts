@@ -1,5 +1,7 @@
 /**
- * Makes a transfer's target live, and records that.
+ * The last steps of a transfer that has filled its target. The *commit* is the point of no return. The *finish* then
+ * makes the data usable and updates the status. In a move from server A to B, the commit closes the database on A.
+ * The finish opens the database on B, and records its ID.
  *
  * @module
  */
@@ -37,7 +39,8 @@ export async function commitTransfer(run: OperationRun): Promise<void> {
   } catch (error) {
     const { failure, message } = failureOf(run, error);
     if (failure === "refused") return void await failAttempt(run, transfer, "failed", message);
-    // While applications are down, an outage gets no more patience than a blocker.
+    // A blocker, such as a session, is shown in the status while the commit is retried. A move treats an outage like a
+    // blocker instead of backing off, because its applications are down meanwhile.
     const isBlocked = error instanceof ProviderError && error.errorClass === "busy";
     if (!isBlocked && !stopsWriters(transfer.kind)) throw error;
     return void await advance(run, transfer, { phase: "Committing", message });
@@ -49,10 +52,12 @@ async function commitOnServer(run: OperationRun, transfer: OpenTransfer): Promis
   const { ctx, stores } = run;
   const windowSeconds = replacedWindowSeconds(ctx.object);
   await guarded(run, transfer, (ctx) => classifyTransfer(ctx) === "target.filled", async (on) => {
-    // A resource that returns learns the age of a copy from this tag.
+    // If the copy is deleted and undeleted, the new resource learns the age of the data from this tag.
     if (transfer.kind === "Copy" && presentDatabase(stores.context())?.copy?.attempt === transfer.attempt) {
       await on.mutation.updateTags(transfer.target, { [TAG.copiedAt]: transfer.dataTime ?? null });
     }
+    // Another cluster may have recovered the database while the Job ran. A target that is already live means that this
+    // call repeats a commit, and the target must not count as its own duplicate.
     if (transfer.kind === "Recovery") {
       const read = await readById(run, transfer.target);
       if (read.kind === "present" && !isLiveSide(read.database)) await requireNoDuplicate(run, read.database);
@@ -76,14 +81,17 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   const { kind, source, target, dataTime } = transfer;
   const cleaningUp = { phase: "CleaningUp", next: "Complete" } as const;
   if (commitsInBucket(kind)) return void await advance(run, transfer, cleaningUp);
+
   const { providerId } = object.status ?? {};
   const hasMoved = kind === "Recovery" || (kind === "Move" && providerId === source.providerId);
   const observation = await finishTarget(run, transfer).catch(
     giveUpIfAbandoned(run, transfer, "new database"),
   );
+  // Leave the status's database alone if the resource was abandoned, or records an unrelated database by now.
   if (observation === undefined || !(hasMoved || providerId === target)) {
     return void await advance(run, transfer, cleaningUp);
   }
+
   const database = observation.kind === "present" ? observation.database : undefined;
   const endpoint = hasMoved ? database?.endpoint ?? await addressOfLostTarget(run, transfer) : undefined;
   const status: ExternalDatabaseStatus = {
@@ -96,6 +104,7 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   };
   const origin = { copiedFrom: dataTime ? { time: dataTime } : undefined, internal: { copySource: source } };
   await advance(run, transfer, cleaningUp, kind === "Copy" ? mergeStatus(status, origin) : status);
+
   if (hasMoved) stores.cache.putClones([]);
   if (observation.kind !== "gone") storeRead(run, observation);
   // The poll shows that the old database is out of use, and the next move is placed by the servers' counts.

@@ -1,6 +1,9 @@
 /**
  * Follows an attempt's Job. This is the only code that watches one.
  *
+ * The Job dumps the source and loads the target. A move's Job first waits until the source's writers are stopped. They
+ * are stopped only once the Job runs, so a pod that is slow to start causes no downtime.
+ *
  * @module
  */
 import { isScheduled, type OpenTransfer } from "../../../api/transfer.ts";
@@ -63,6 +66,7 @@ export async function watchJob(run: OperationRun): Promise<void> {
   }
 }
 
+/** Cancels a scheduled backup whose dump has ended itself so as not to block a tenant, such as in a migration. */
 async function giveWay(run: OperationRun, transfer: OpenTransfer): Promise<void> {
   run.stores.backoff.noteGivingWay(run.env.clock.monotonic());
   const message = "The dump gave way to sessions that waited for its locks.";
@@ -98,6 +102,7 @@ async function reportProgress(run: OperationRun, transfer: OpenTransfer): Promis
   const { cache, view } = run.ctx;
   if (isScheduled(transfer.kind)) return;
   if (transfer.phase !== "Filling" || (view.now - cache.readAt < PROGRESS_MS && !cache.invalid)) return;
+
   const { copiedBytes = 0, sourceBytes = 0 } = transfer;
   let bytes;
   try {
@@ -109,6 +114,7 @@ async function reportProgress(run: OperationRun, transfer: OpenTransfer): Promis
     if (!isLockedOut || !stopsWriters(transfer.kind)) throw error;
     return void await failAttempt(run, transfer, "refused", error.message);
   }
+
   if (Math.abs(bytes - copiedBytes) < PROGRESS_STEP * Math.max(sourceBytes, bytes, 1)) return;
   await advance(run, transfer, { phase: "Filling", copiedBytes: bytes });
 }
@@ -128,7 +134,7 @@ export async function stopWriters(run: OperationRun): Promise<void> {
   const { env, ctx, signal } = run;
   const transfer = transferOf(ctx);
   try {
-    // After a restart, this phase can be old.
+    // After an operator restart, the Job may have ended long ago. Stopping the writers would be needless downtime.
     if ((await env.jobs?.get(jobName(transfer), { signal }))?.phase !== "Running") {
       return void await failAttempt(run, transfer, "interrupted", "The Job ended before it could begin");
     }

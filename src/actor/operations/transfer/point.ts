@@ -37,6 +37,7 @@ export async function findPoint(
 ): Promise<FoundPoint> {
   const { env: { client }, ctx, stores } = run;
   stores.resource.putNamespaceUid(namespace.uid);
+  // Only a backup needs a later check, because an edit of the class's `spec.recovery` can withdraw access to it.
   const isAuthorized = () => true;
   if ("copy" in intent) return { ...await findCopy(run, intent.copy), isAuthorized };
   const backupId = backupIdOf(intent.point);
@@ -54,6 +55,7 @@ async function findCopy(run: OperationRun, { name, uid }: { name: string; uid: s
   const refuse = (why: string) => new OperationError("rejected", `${name} ${why}. Choose another copy.`);
   if (uid === metadata.uid) throw refuse("is the resource itself");
   const copy = await findResource(run, { namespace: metadata.namespace, name });
+  // A later copy with the same name has other data than the user chose.
   if (copy?.metadata.uid !== uid || isTerminating(copy)) throw refuse("was deleted");
   if (isObserveOnly(copy)) throw refuse("only observes its database");
   try {

@@ -1,6 +1,9 @@
 /**
  * Begins an attempt. This is the only code that starts a Job.
  *
+ * A transfer can wait long for its turn, and its source may be replaced or its grant withdrawn meanwhile. So each
+ * attempt finds its *ends*, the source and the target, again.
+ *
  * @module
  */
 import { BACKUP_PREFIX } from "../../../api/backups.ts";
@@ -32,9 +35,11 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
   try {
     requireWholeRecord(run, transfer);
     const ends = await findSameEnds(run, transfer);
-    // This comes before the attempt, so that an outage of STS leaves nothing to clean up.
+    // Get the bucket's temporary keys before the attempt begins, so that an outage of STS leaves nothing to clean up.
     const downloadEnv = await ends.backup?.streamerEnv();
     requireUnchanged(run);
+
+    // Save the attempt before its logins and Job exist, so that they can be cleaned up after a crash.
     const attempt = nextAttempt(run, transfer);
     transfer = await advance(run, transfer, {
       phase: "Preparing",
@@ -45,7 +50,9 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
         ? newBackupId(env.clock.now(), `${transfer.request} ${attempt}`)
         : undefined,
     });
+
     prepared = await openEnds(run, ends, transfer);
+    // There is no program if nothing must be filled, as in an undo.
     if (prepared.program !== undefined) {
       const job = {
         name: jobName(transfer),
@@ -57,7 +64,7 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
       await jobsOf(run).start({ ...prepared.program, ...job }, { signal });
     }
   } catch (error) {
-    // Until its attempt has begun, a copy waits for its source as it does before it is accepted.
+    // A copy whose source is not ready reports a condition and tries again, without using up an attempt.
     if (transfer.kind === "Copy" && transfer.phase === "Queued") throw error;
     const { failure, message } = failureOf(run, error);
     if (error instanceof ProviderError && error.errorClass === "unknown") {
@@ -67,6 +74,7 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
     }
     return void await failAttempt(run, transfer, failure, message);
   }
+
   const { program, notices, sourceBytes } = prepared;
   await advance(run, transfer, {
     phase: program === undefined ? "Committing" : "Starting",
@@ -84,7 +92,7 @@ function requireWholeRecord({ stores }: OperationRun, { kind }: OpenTransfer): v
   }
 }
 
-/** The status can be older than the record. */
+/** The provider refuses a number that was used before, and the status can be older than the database's record. */
 function nextAttempt({ stores }: OperationRun, { attempt, request }: OpenTransfer): number {
   const { copy, transfers } = presentDatabase(stores.context()) ?? {};
   const recorded = transfers?.last?.request === request ? transfers.last.attempt : copy?.attempt;
@@ -101,6 +109,7 @@ async function findSameEnds(run: OperationRun, transfer: OpenTransfer): Promise<
   const { kind, source, target } = transfer;
   const request = intentOf(run, transfer);
   if (request?.kind !== kind) throw new OperationError("rejected", "Someone edited status.transfer.");
+  // A move or a recovery has a choice of servers, and must keep the target that was accepted.
   const ends = await findEnds(
     run,
     request.kind === "Move" || request.kind === "Recovery" ? { ...request, target } : request,
@@ -125,6 +134,7 @@ async function openEnds(run: OperationRun, ends: Ends, transfer: OpenTransfer) {
       precondition("stillAllowed", isWanted());
     },
   } as const;
+
   const { bytes, details } = await onSource(
     run,
     ends,
@@ -132,6 +142,7 @@ async function openEnds(run: OperationRun, ends: Ends, transfer: OpenTransfer) {
     (source, o) => source.open(newLogin(), o),
     how,
   );
+
   const prepared = await guarded(
     run,
     { ...transfer, recovery: ends.recovery },

@@ -1,6 +1,10 @@
 /**
  * Plans a recovery: which database is lost, whether it really is, where it can go, and whose it becomes.
  *
+ * Suppose that `orders` was on server A, which is lost, and a user asks to rebuild it on B from a backup. If `orders`
+ * still exists on another server, that would leave two live versions. So every listed server is checked first. The
+ * record was lost with A, so the new record is pieced together from the backups, the resource and its Secrets.
+ *
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
@@ -82,6 +86,9 @@ function lostDatabase(ctx: Context, { database: source }: FoundPoint): Lost {
   const { object } = ctx;
   const id = object.status?.providerId;
   const firstId = recordedFirstId(object);
+
+  // The resource still has the ID. The tags come from the latest backup that is not on a later timeline than the
+  // resource's own, or else from the restore point.
   if (id !== undefined && firstId !== undefined && awaitsRecovery(ctx)) {
     const own = backupsOf(ctx)?.filter(({ database }) =>
       timelineOf(database).start <= ownTimeline(ctx).start
@@ -90,6 +97,9 @@ function lostDatabase(ctx: Context, { database: source }: FoundPoint): Lost {
     const { tags } = known.find((each) => isSameDatabase(firstIdOf(each), firstId)) ?? {};
     return { id, tags: { ...tags, ...(firstId !== id && { [TAG.firstId]: firstId }) } };
   }
+
+  // Only the bucket knows the database, as in a rebuilt cluster. If several lost databases had this resource's name,
+  // prefer the database that the restore point came from, and then the database with the newest backup.
   const known = lostBackups(ctx);
   const { databaseKey } = known.find((each) => isSameDatabase(firstIdOf(each.database), firstIdOf(source))) ??
     known[0] ?? {};
@@ -107,6 +117,7 @@ async function requireLost(run: OperationRun, lost: Lost): Promise<void> {
   if (run.env.recordedBy(lost.id, false).some(({ metadata }) => metadata.uid !== object.metadata.uid)) {
     throw new OperationError("rejected", "Another resource records the lost database. Recover that one.");
   }
+  // A spare, such as a standby of a listed server, holds no databases of its own.
   const unread = view.servers?.find(({ databases, spare }) => databases === undefined && !spare);
   if (unread !== undefined) {
     throw new OperationError(
@@ -115,6 +126,7 @@ async function requireLost(run: OperationRun, lost: Lost): Promise<void> {
     );
   }
   await requireNoDuplicate(run, lost);
+  // A server of another class can have the database too.
   if (view.isHeld?.(databaseKeyOf(firstIdOf(lost)))) throw alreadyHeld("A listed server");
 }
 
@@ -154,22 +166,26 @@ function targetsFor(
   lost: Lost,
   { source, database }: FoundPoint,
 ): [string, ...string[]] {
+  // If the restore point is the database that a move left behind, it is reopened where it is, without a Job.
   const isOwnOld = source.replaced !== undefined && isSameDatabase(firstIdOf(database), firstIdOf(lost));
   if (isOwnOld && source.replaced === database.transfers?.left?.name) return [database.id];
+
   jobsOf(run); // Refuse before anything is created.
   const ctx = run.stores.context();
+  // The restore point can predate an upgrade, and the recovery must not take the database back to the older version.
   const running = ctx.object.status?.observed?.version ?? database.version;
   const placed = {
     id: lost.id,
     version: Number.parseInt(running) > Number.parseInt(database.version) ? running : database.version,
   };
+
   const rank = (id: string) => {
     // On its own server, the database keeps its address.
     if (id === lost.id) return -1;
     // A server that a move has left is the last choice, because its roles are those from before the move.
     return leftBehindDatabases(ctx).some((old) => old.id === id) ? 1 : 0;
   };
-  // Replaced data keeps the names of the roles on its own server.
+  // Replaced data cannot be recovered onto its own server, where it still occupies the names of the roles.
   const [best, ...others] = destinationsOf(ctx, placed, intent).map(({ id }) => id).filter((id) =>
     !isOwnOld || id !== database.id
   ).sort((a, b) => rank(a) - rank(b));
@@ -177,7 +193,10 @@ function targetsFor(
   return [best, ...others];
 }
 
-/** Nobody knows how many requests the lost database accepted after its last backup, but it was under one a second. */
+/**
+ * Returns a generation above any that the lost database reached, so that no old request matches again. Its requests
+ * since the last backup are unknown, but there was less than one a second, so the clock gives an upper bound.
+ */
 function nextGeneration(ctx: Context): number {
   const known = [
     ...backupsOf(ctx)?.map(({ database }) => database) ?? [],
@@ -189,7 +208,7 @@ function nextGeneration(ctx: Context): number {
   );
 }
 
-/** Returns the tags that a take-back would leave. */
+/** Returns the tags that the lost database would have if this resource had undeleted it. */
 function recoveredTags(
   run: OperationRun,
   { uid: namespaceUid }: NamespaceInfo,
@@ -208,6 +227,7 @@ function recoveredTags(
   });
 }
 
+/** Reads the usernames in the Secrets, so that a user who was added after the backup can keep its username. */
 function readUsers({ env, ctx: { object }, signal }: OperationRun): Promise<RecoveryPlan["users"]> {
   const client = new SecretClient(env, object.metadata.namespace, signal);
   return Promise.all(

@@ -63,10 +63,13 @@ export async function findEnds(run: OperationRun, intent: Intent): Promise<Ends>
     throw new OperationError("rejected", `Provider ${quote(env.client.name)} cannot ${instead}`);
   }
   const namespace = await authorizeNamespace(env, object, signal);
+
+  // Only a recovery can start without `status.providerId`, as in a rebuilt cluster.
   if (intent.kind === "Recovery") {
     const point = await findPoint(run, namespace, intent);
     return { ...point, ...await planRecovery(run, namespace, intent, point) };
   }
+
   const id = object.status?.providerId;
   precondition("sameDatabase", id);
   const own: Ends = {
@@ -75,6 +78,7 @@ export async function findEnds(run: OperationRun, intent: Intent): Promise<Ends>
     isAuthorized: () => true,
     targets: [id],
   };
+  // An undo only swaps two names, and so needs no Job.
   if (intent.kind !== "Undo") jobsOf(run); // Refuse before anything is created.
   switch (intent.kind) {
     case "Copy": {

@@ -46,6 +46,7 @@ export async function writeTransfer(
   also: ExternalDatabaseStatus = {},
 ): Promise<void> {
   const { object } = run.stores.resource;
+  // Scheduled work has its own field, so that it never overwrites the answer to a user's request.
   const change = isOpen(transfer) && isScheduled(transfer.kind)
     ? { internal: { scheduledTransfer: bounded({ ...transfer, notices: undefined }) } }
     : { transfer: bounded(transfer) };
@@ -87,6 +88,7 @@ export async function advance(
   also?: ExternalDatabaseStatus,
 ): Promise<OpenTransfer> {
   const before = lasting(run, transfer);
+  // `time` is the start of the phase. Timeouts count from it, so news within a phase must not reset it.
   const time = change.phase === transfer.phase ? before.time : timestamp(run.env.clock);
   const next = { ...before, time, ...change };
   await writeTransfer(run, next, also);
@@ -106,7 +108,10 @@ export function failAttempt(
 
 const RESTORE_WITHOUT_RECORD = "Run the command again, which then recovers the database.";
 
-/** Returns what an error of a step means for its attempt. Rethrows a cancellation or a bug. */
+/**
+ * Returns what an error of a step means for its attempt: `refused` needs a person, `failed` is retried only for a
+ * copy, and `interrupted` is an outage that a retry can outlast. Rethrows a cancellation or a bug.
+ */
 export function failureOf(
   { signal, ctx }: OperationRun,
   error: unknown,
@@ -122,6 +127,7 @@ export function failureOf(
     const isRestore = ["Restore", "Undo"].includes(kindOf(ctx));
     return { failure: "refused", message: isRestore ? `${cause} ${RESTORE_WITHOUT_RECORD}` : cause };
   }
+  // `NotAllowed` has the class `retryable` (../authorize.ts), so the class alone would make it look like an outage.
   const isRefused = errorClass === "rejected" || (error instanceof OperationError && code === "NotAllowed");
   return { failure: isRefused ? "refused" : "interrupted", message };
 }
