@@ -1,6 +1,9 @@
 /**
  * Distributes a complete list of a provider account's databases to the actors.
  *
+ * One poll thus replaces a read by each actor. A list never proves that a database is gone, so an actor whose database
+ * is not listed reads it by ID.
+ *
  * @module
  */
 import type { ProviderAccount } from "../account/account.ts";
@@ -44,10 +47,13 @@ export async function fanOut(
 function deliver(list: ListResult, runner: ActorRunner, now: number): void {
   const { object, stores: { cache } } = runner;
   const id = object.status?.providerId;
+  // The old database of a move still has the resource's tags. It must not count as a clone or as the live database.
   const found = (list.byUid.get(object.metadata.uid) ?? []).map((l) => l.database).filter((d) =>
     !isLeftBehind(d)
   );
   const listed = id === undefined ? undefined : list.byId.get(id);
+
+  // If the poll could not read the database, report an error instead of a missing database.
   if (id !== undefined && listed === undefined) {
     const message = parseErrorFor(list, id);
     const code = list.unreadable.has(id) ? "InvalidResponse" : undefined;
@@ -55,10 +61,12 @@ function deliver(list: ListResult, runner: ActorRunner, now: number): void {
     else cache.pollFailed({ errorClass: "retryable", message, code });
     return runner.resync();
   }
+
   if (listed) cacheListed(runner, listed.database, listed.sentAt, clonesOf(listed.database.id, found));
   // Cache the databases tagged with this resource's UID, which saves the actor a search by tag. Never cache
   // an empty result, because the actor would conclude that it can create a database. The list cannot prove
   // that: it omits a database whose cluster or managed-by tag was changed.
+  // An actor needs the result only if it has no ID, or if its database's name has passed to another database.
   if (found.some((d) => id === undefined || isSuccessor(object, d))) {
     cache.putLookup({ found, sentAt: list.sentAt }, now);
     runner.resync();
@@ -80,6 +88,7 @@ function cacheListed(
   // If the database is unchanged, keep the cached object to save memory. The history refers to that object
   // too.
   if (equal(known, database)) database = known!;
+
   // Usage changes at every poll of a busy database, but matters only if the status must follow it.
   const used = runner.object.status?.observed?.used;
   const same = database === known ||
@@ -89,6 +98,7 @@ function cacheListed(
   const unchanged = runner.hibernating && same && equal(cache.clones, clones) &&
     (database.transfers === undefined && leftBehind.length === 0 ||
       equal(leftBehind, leftBehindStatus(runner.stores.context())));
+
   runner.stores.putObservation({ kind: "present", database, sentAt });
   cache.putClones(clones);
   cache.pollSucceeded();

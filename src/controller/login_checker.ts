@@ -59,6 +59,7 @@ export class LoginChecker {
           const ctx = forSecret(stores.context(), secret);
           if (runner.finished || !isLoginCheckable(ctx)) continue;
           const run = { env, stores, ctx, signal, call: { signal, namespace: object.metadata.namespace } };
+          // Wake the actor if the password was refused, or if the advice for an imported database has changed.
           if (!await checkLogin(run) || await checkImport(run, "poll")) runner.resync();
         } catch (error) {
           if (signal.aborted) continue;

@@ -160,12 +160,17 @@ export class Operator implements OperatorParts {
     this.term.drain();
     const complete = this.reflector.synced;
     const runners = await this.supervisor.drain(graceMs);
-    // An inherited request may have no resource any more, so check the accounts too.
+
+    // Decide whether the next leader may skip its wait for late requests (see wiring/term.ts). That needs a complete
+    // list of resources. A request of the previous leader may have no resource any more, so check the accounts too.
     const used = new Set([...this.reflector.values()].map((object) => this.accountOf(object)));
+    // An account without `info` has never responded, so its wait has no known end. It counts only if a resource uses
+    // it.
     const inherited = [...this.accounts(), ...used].some((account) =>
       (used.has(account) || account.identity.info !== undefined) && this.term.inheritsDoubt(account)
     );
     this.#settled = complete && !inherited && !runners.some(isInDoubt);
+
     this.#stop.abort(new Error("The operator is stopping"));
     await this.#background;
     await this.classes.close();
@@ -298,6 +303,7 @@ function isInDoubt(runner: ActorRunner): boolean {
 
 /** Returns whether a resource has or explicitly requests a connection Secret. */
 function usesSecret({ spec, status }: ExternalDatabase): boolean {
+  // The spec can be missing, because an older CRD schema may have accepted the resource.
   const { connectionSecretRef, users } = (spec as typeof spec | undefined) ?? {};
   return [status?.binding, status?.userBindings, connectionSecretRef, users].some((field) =>
     field !== undefined

@@ -39,6 +39,7 @@ export class PasswordInformer {
           onChange(metadata);
         },
         onGone: ({ metadata }) => {
+          // The Secret may have been created again under the same name. The new Secret's version must stay.
           if (this.#versions.get(keyText(metadata))?.uid === metadata.uid) {
             this.#versions.delete(keyText(metadata));
           }

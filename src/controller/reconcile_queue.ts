@@ -94,6 +94,7 @@ class Lane {
     const runners = this.#waiting.get(namespace)!;
     const runner = runners.values().next().value!;
     runners.delete(runner);
+    // Inserting the namespace again moves it to the back of the queue.
     this.#waiting.delete(namespace);
     if (runners.size > 0) this.#waiting.set(namespace, runners);
     return runner;
@@ -122,11 +123,13 @@ export class ReconcileQueue implements Permits {
     const lane = this.#lanesOf(account)[KINDS.indexOf(kindOf(runner))]!;
     // A resource that no longer exists skips the queue, so that its runner is removed promptly. This adds
     // little load, because stopping its actor rarely takes an API call.
+    // Any other runner must queue if the account has a backlog, so that it cannot pass the runners that wait.
     const granted = runner.stores.resource.removed !== undefined ||
       (!this.#backlogged.has(account) && this.#hasPermit(account, lane) &&
         this.#isWithinShare(account, lane, runner.object.metadata.namespace));
     if (granted) this.#grant(runner, lane);
     else if (this.#waiting.get(runner) !== lane) {
+      // The kind of work can change during the wait, for example if a user deletes the resource.
       this.#dequeue(runner);
       lane.add(runner);
       this.#waiting.set(runner, lane);
@@ -164,7 +167,10 @@ export class ReconcileQueue implements Permits {
     return active < Math.max(MIN_PERMITS, account.limiter.concurrency) || lane.active < GUARANTEED_PERMITS;
   }
 
-  /** A namespace can always reconcile one resource of each kind, so that none of its own work starves. */
+  /**
+   * Keeps one namespace with slow calls from taking all permits. A namespace can still always reconcile one resource of
+   * each kind, so that its creates cannot block its deletions, for example.
+   */
   #isWithinShare(account: ProviderAccount, lane: Lane, namespace: string): boolean {
     const active = this.#lanesOf(account).reduce((sum, each) => sum + each.activeIn(namespace), 0);
     return active < account.client.shares.limitOf("reconciles") || lane.activeIn(namespace) === 0;
@@ -206,6 +212,7 @@ export class ReconcileQueue implements Permits {
 
   #dispatch(): void {
     this.#timer = undefined;
+    // No event marks the end of a pause, so keep checking.
     if (this.#isPaused) this.#schedule(PAUSE_STEP_MS);
     for (const account of this.#backlogged) {
       const lanes = this.#lanesOf(account);

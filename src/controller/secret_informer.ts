@@ -57,6 +57,7 @@ export class SecretInformer {
       handler: {
         onUpsert: ({ metadata: { namespace, uid }, spec: { owner, seen } }) => {
           const before = this.#owners.get(uid);
+          // Someone changed or removed the Secret's owner. For the previous owner, the Secret is gone.
           if (before !== undefined && before !== owner) {
             this.#forget({ namespace, uid: before }, uid);
             onChange({ namespace, uid: before }, { gone: uid });

@@ -18,6 +18,8 @@ export function notifySecretsListed(runner: ActorRunner, listed: readonly Observ
   const events = stores.secrets.flatMap(({ published, pending }) => [published, pending])
     .flatMap(({ observed }) => missedEvent(observed, listed) ?? []);
   for (const event of events) stores.putSecretEvent(event);
+
+  // After a restart, the actor has no cached Secret to compare. Only its status shows that a Secret is missing.
   const bound = (status?.binding ? 1 : 0) + (status?.userBindings?.length ?? 0);
   if (events.length > 0 || listed.length < bound) runner.resync();
 }
@@ -32,8 +34,8 @@ function missedEvent(
 }
 
 /**
- * Returns whether the listed Secret is older than the cached one, or has the same version but different
- * content.
+ * Returns whether a restore of etcd may have rolled the Secret back. The listed version is then older than the cached
+ * version, or the same version number was used again for different content.
  */
 function isBehind(match: OwnSecret, cached: OwnSecret): boolean {
   const [listed, known] = [match.resourceVersion, cached.resourceVersion];

@@ -212,6 +212,7 @@ export class Supervisor {
 
   onSecretChanged({ namespace, uid }: SecretOwner, event: SecretEvent): void {
     const runner = this.#runners.get(uid);
+    // A copy of the Secret in another namespace names the same owner UID, and must not affect the resource.
     if (runner?.object.metadata.namespace !== namespace) return;
     runner.stores.putSecretEvent(event);
     runner.resync();
@@ -295,6 +296,8 @@ export class Supervisor {
   #upsert(object: ExternalDatabase): void {
     const { uid } = object.metadata;
     if (userConfirmedAbsence(object)) this.#clearMissing(uid);
+    // An event for a deleted resource usually comes from a lagging watch, so ask the API server before starting an
+    // actor.
     if (this.#tombstones.has(uid)) void this.#verifier.verify(object, this.#stopped.signal);
     else this.#deliver(object);
   }
@@ -309,19 +312,22 @@ export class Supervisor {
       this.#o.history?.received(known.object);
       return;
     }
+
     const runner = new ActorRunner(this.#env, object);
     if (this.#tombstones.delete(uid)) runner.stores.resource.reappear();
     this.#runners.set(uid, runner);
     this.#o.observer.onProgress(runner);
     runner.start();
+
     // If the resource already has a database, its new actor waits for the next poll to read that database.
     // Request the poll now to shorten the wait.
     if (object.status?.providerId === undefined) return;
     const { poller } = this.#o.classes.accountOf(object);
+    // Before the account's first list, a poll is coming anyway.
     if (Number.isFinite(poller.listedAt)) poller.requestPoll();
   }
 
-  /** Tells those who depend on a resource that it has changed. They look at it in a later tick. */
+  /** Tells the waiting resources and the classes that a resource has changed. They react in a later tick. */
   #announce(object: ExternalDatabase): void {
     this.#o.observer.onResourceChanged(object);
     this.#o.classes.requestSync();
@@ -333,6 +339,8 @@ export class Supervisor {
     const runner = this.#runners.get(uid);
     if (runner === undefined) return;
     if (runner.finished) return this.#forget(runner);
+
+    // The actor is told instead of stopped, because it may have to clean up a database that it has just created.
     runner.stores.resource.remove("watch");
     runner.resync("resource.specChanged");
     // A runner that is waiting to restart after a crash has no actor to handle the event.
@@ -352,6 +360,7 @@ export class Supervisor {
     this.#announce(runner.object);
   }
 
+  /** Handles an actor that has reached Finalized, and logs if its database may have been left without a resource. */
   #final(runner: ActorRunner, ctx: Context): void {
     const { metadata, status } = ctx.object;
     const providerId = presentDatabase(ctx)?.id ?? status?.providerId;
@@ -365,6 +374,7 @@ export class Supervisor {
     // that case.
     const redelivered = this.#finalized.delete(metadata.uid);
     if (removal || redelivered) this.#finalized.set(metadata.uid, true);
+
     const fields = { namespace: metadata.namespace, name: metadata.name, uid: metadata.uid, providerId };
     if (forced && !redelivered) {
       this.#o.log.log(
@@ -380,6 +390,8 @@ export class Supervisor {
         { code: "FinalizerRemovalUnconfirmed", ...fields },
       );
     }
+
+    // Another controller's finalizer can keep the resource in the cluster. The runner stays until the resource is gone.
     if (ctx.resource.removed) this.#forget(runner);
     else this.#announce(ctx.object);
   }

@@ -23,7 +23,10 @@ const PENDING: Verdict = {
   message: "Waiting for the bucket to respond.",
 };
 
-/** Returns the value of `Ready` if the bucket keeps the class from creating databases. */
+/**
+ * Returns the value of `Ready` if the bucket keeps the class from creating databases. Until the bucket is listed, a new
+ * resource could get an empty database although backups of its lost database exist.
+ */
 export function blockedCreates({ createProblem, isListed }: BucketReport): Verdict | undefined {
   if (createProblem === undefined) return isListed ? undefined : PENDING;
   const effect = "No database is created until the bucket has been listed. Existing databases keep working.";
@@ -38,7 +41,9 @@ export function backupsReady(bucket: BucketReport): Verdict {
     reason,
     message: message + unclaimedNote(bucket),
   });
-  // The note can lead a person to remove backups, so it needs a current survey.
+
+  // `result` adds a note about unclaimed backups, which can lead a person to remove them. The next three cases leave
+  // the note out, because the survey of the bucket may be outdated or incomplete.
   if (problem !== undefined) {
     return { status: "False", reason: "BucketUnavailable", message: normalize(problem) };
   }
@@ -48,6 +53,7 @@ export function backupsReady(bucket: BucketReport): Verdict {
       "The backups that they concern are neither used nor expired. Upgrade the operator.";
     return { status: "False", reason: "UnreadableBackups", message };
   }
+
   if (unreadable.length > 0) {
     return result(
       "False",
@@ -72,6 +78,7 @@ export function backupsReady(bucket: BucketReport): Verdict {
 export function knowsLess(bucket: BucketReport, stored: Verdict): boolean {
   const { status } = backupsReady(bucket);
   if (status !== "True") return status === "Unknown";
+  // The bucket works, but the part that has not been read yet may have unreadable or unclaimed backups.
   return bucket.isReading && ["Available", "UnreadableBackups"].includes(stored.reason);
 }
 
@@ -84,6 +91,8 @@ export function backupsStatusOf(
     const names = [...new Set(all.map(({ name }) => name))];
     return { cluster, count: names.length, names: names.slice(0, MAX_UNRECOVERED) };
   });
+
+  // The lists are cut to the schema's limits. The counts still give the totals.
   return survey && {
     complete: survey.complete,
     unrecoveredCount: survey.unrecovered.length,
@@ -92,11 +101,12 @@ export function backupsStatusOf(
       .slice(0, MAX_OTHER_CLUSTERS),
     ...(missingClusters.length > 0 && { missingClusters: [...missingClusters] }),
     ...(takenOver.length > 0 && { takenOver: takenOver.slice(0, MAX_OTHER_CLUSTERS) }),
+    // This list is omitted instead of cut, because the plugin checks the IDs in `--ignore-cluster` against it.
     ...(folders && folders.length <= MAX_FOLDERS && { folders: folders.toSorted() }),
   };
 }
 
-/** Returns what would hold back a recovery. Do not `normalize` these, which would remove the clusters' IDs. */
+/** Returns warnings about what would block a recovery. Do not `normalize` them, which removes the clusters' IDs. */
 export function recoveryWarnings(
   { survey, missingClusters: missing, unlistable = [] }: BucketReport,
 ): string[] {

@@ -5,6 +5,8 @@
  * Operators that are limited to namespaces can share a class, and cannot see each other's resources. They use
  * one finalizer per namespace.
  *
+ * Without its class, a deleted resource has no credentials with which to lock or drop its database.
+ *
  * @module
  */
 import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
@@ -39,7 +41,7 @@ export interface ClassFinalizerOptions extends ClassUsers {
 /** Adds and removes the finalizers of one class. Its methods reject with a `KubeError`. */
 export class ClassFinalizer {
   readonly #o: ClassFinalizerOptions;
-  /** The resources that are about to start provisioning. */
+  /** The resources that are about to start provisioning. The cache may not show yet that they use the class. */
   readonly #starting = new Set<ExternalDatabase>();
   /** The result of the last patch, until the watch delivers it. */
   #written: ExternalDatabaseClass | undefined;
@@ -55,6 +57,7 @@ export class ClassFinalizer {
     try {
       await this.#update(signal, (object, present) => {
         if (object.metadata.deletionTimestamp === undefined) return [...present, this.#nameFor(resource)];
+        // Kubernetes accepts no new finalizer on a terminating class, but an undelete may still go ahead.
         if (this.#o.isReturning(resource)) return [...present];
         throw new KubeError("conflict", "The class is being deleted");
       });
@@ -68,15 +71,19 @@ export class ClassFinalizer {
   sync(signal: AbortSignal): Promise<void> {
     const { resources, isComplete } = this.#o;
     return this.#update(signal, async (object, present) => {
-      // The first user settles a cluster-wide finalizer, which keeps this cheap for a large class.
+      // A single resource is enough to keep a cluster-wide finalizer, so a large class needs no full scan.
       const users = Iterator.from(resources()).filter((resource) => this.#isHeldBy(resource, object))
         .take(this.#o.namespaces.length === 0 ? 1 : Infinity);
       const needed = new Set([...users, ...this.#starting].map((resource) => this.#nameFor(resource)));
       const unused = (name: string) => this.#isOwn(name) && !needed.has(name);
+
       if (object.metadata.deletionTimestamp === undefined) {
+        // Until all resources are listed, a finalizer may only seem unused.
         return [...present.filter((name) => !(isComplete() && unused(name))), ...needed];
       }
-      // Kubernetes accepts no new finalizer now, and a removal cannot be undone, so the cache is not enough.
+
+      // Kubernetes accepts no new finalizer on a terminating class, so a removal cannot be undone. The cache may lack a
+      // resource that the watch has not delivered yet, so ask the API server before each removal.
       const kept: string[] = [];
       for (const name of present) {
         if (!unused(name) || await this.#isUsed(object, name, signal)) kept.push(name);
@@ -87,6 +94,8 @@ export class ClassFinalizer {
 
   /** Returns whether a resource has started to use the class, and the operator has not finished with it. */
   #isHeldBy(resource: ExternalDatabase, { metadata }: ExternalDatabaseClass): boolean {
+    // A resource that came after the class's deletion and has no database counts only if it gets a database back.
+    // Otherwise, a tenant could delay that deletion with new resources. A resource that has not started never counts.
     return isLateForClass(resource, metadata.deletionTimestamp)
       ? hasFinalizer(resource) && this.#o.isReturning(resource)
       : hasFinalizer(resource) || !isTerminating(resource);
@@ -129,6 +138,8 @@ export class ClassFinalizer {
       const { uid, finalizers, deletionTimestamp } = object.metadata;
       const wanted = [...new Set(await change(object, finalizers ?? []))];
       if (wanted.join() === (finalizers ?? []).join()) return;
+
+      // The patch replaces the whole list. Its tests keep it from erasing a finalizer that someone else has just added.
       this.#written = undefined;
       this.#written = await this.#o.patch([
         testUid(uid),

@@ -1,5 +1,8 @@
 /**
- * Says how to rebuild lost records without a backup. That depends on the resources, which a provider cannot see.
+ * Adds advice to a class's status when a server still has its databases, but has lost the operator's records of them.
+ *
+ * Without a backup, the operator can rebuild a record only from the resource that owns the database. A provider reports
+ * the loss but cannot see the resources, so the advice is chosen here.
  *
  * @module
  */
@@ -17,6 +20,7 @@ export function withRebuildAdvice(
   const { fault, rebuildsRecords = false } = server;
   if (fault?.reason !== "RecordsLost") return server;
   const lost = new Set(fault.lostIds.map(nameIn));
+  // An ObserveOnly resource can record the database too, but never writes to it.
   const owner = resources().find((each) => !isObserveOnly(each) && lost.has(nameIn(each.status?.providerId)));
   const advice = owner === undefined ? WITHOUT_RESOURCE : rebuildAdvice(owner, className, rebuildsRecords);
   return { ...server, fault: { ...fault, message: `${fault.message}. ${advice}` } };
@@ -30,6 +34,7 @@ function rebuildAdvice(
   className: string,
   isRebuilding: boolean,
 ): string {
+  // Classes can share a server. The parameter works only in the class of the resource that owns the database.
   const ownerClass = status?.className ?? className;
   if (isRebuilding && ownerClass === className) {
     return `If the operator does not rebuild them, see the conditions of ${metadata.namespace}/${metadata.name}`;

@@ -2,6 +2,9 @@
  * Handles the reconcile annotation of a class. The plugin sets it to make the operator read the servers and
  * the bucket again, and then waits for the value to appear in `status.lastHandledReconcile`.
  *
+ * `kubectl edb recover` relies on the answer to tell whether everything is back. The answer therefore waits for reads
+ * that are newer than the request, and for the resources to report what those reads found.
+ *
  * @module
  */
 import type { ProviderAccount } from "../../account/account.ts";
@@ -59,6 +62,8 @@ export class ClassRefresh {
       backups.requestList();
     }
     if (backups.settings !== undefined && backups.checkedAt < request.serversReadAt) return;
+
+    // A resource that is still Ready without its database would make the plugin report success too early.
     const isPatient = this.clock.monotonic() < request.serversReadAt + REPORT_PATIENCE_MS;
     if (isPatient && this.#hasOutdatedResource()) return;
     this.handled = request.value;
@@ -67,12 +72,14 @@ export class ClassRefresh {
 
   #hasReadServers(since: number): boolean {
     const { identity, poller } = this.account;
+    // If the servers cannot even be identified, waiting for a poll could leave the request without an answer.
     return identity.checkedAt >= since && (identity.failure !== undefined || poller.listedAt >= since);
   }
 
   /** Returns whether a resource is still Ready, although the poll did not list its database. */
   #hasOutdatedResource(): boolean {
     const { resources, inventory } = this.account;
+    // The inventory finds a database by its resource's tags, which an ObserveOnly resource does not write.
     return [...resources.own()].some((object) =>
       storedCondition(object, "Ready")?.status === "True" && !isObserveOnly(object) &&
       !inventory.named(object.metadata).some(({ id }) => id === object.status?.providerId)

@@ -146,6 +146,7 @@ export class ClassRegistry {
     const { metadata: { uid }, status } = object;
     const pinned = this.#pinned.get(uid);
     if (pinned !== undefined && status?.className === undefined) return pinned;
+    // A resource without a class name goes to the class that has its earlier data, even if the default has changed.
     const name = classNameOf(object) ??
       (this.#synced ? this.#o.earlierClass(object) ?? this.defaultClass : undefined);
     if (name !== undefined && isClassUnrecorded(object)) this.#pinned.set(uid, name);
@@ -189,6 +190,8 @@ export class ClassRegistry {
     const isDefault = this.#defaults.includes(name);
     const newerDefault = isDefault && name !== this.defaultClass ? this.defaultClass : undefined;
     const state = runtime.state({ isDefault, newerDefault });
+
+    // The advice below depends on the resources, so a partial list of them could make it wrong.
     if (state.servers === undefined || !this.#o.users.isComplete()) return state;
     const resources = () => [...this.accounts()].flatMap((account) => [...this.#o.resourcesOf(account)]);
     const unlisted = unlistedServerWarnings(name, state.servers, this.#o.resourcesOf(runtime.account));
@@ -211,16 +214,21 @@ export class ClassRegistry {
     // Check the status, because a user can add the finalizer and the class annotation to a new resource.
     const established = object.status?.providerId !== undefined || object.status?.incarnation !== undefined;
     if (this.#isShorthand(name) && (established || this.#synced)) {
+      // The shorthand class has no limits. Once a stored default exists, a tenant must not bypass that class's limits
+      // by choosing the shorthand class. A resource may still keep its database there, or get it back.
       const closed = !established && this.#followsDefault(object) && this.#o.earlierClass(object) !== name;
       return { name, allowed: NO_LIMITS, closed };
     }
+
     if (!this.#synced) return { name, loading: true, missing: this.#problem };
     if (name === UNRESOLVED_CLASS) {
       return { name, missing: "The resource names no class, and there is no default ExternalDatabaseClass" };
     }
     const runtime = this.#runtimes.get(name);
     if (runtime === undefined) return { name, missing: doesNotExist(name) };
+
     const { spec, missing, deletedAt } = runtime;
+    // A class that is being deleted refuses later resources, unless it already has their database, as in an undelete.
     const refused = deletedAt !== undefined && isLateForClass(object, deletedAt) &&
       !runtime.isReturning(object);
     return {
@@ -238,7 +246,9 @@ export class ClassRegistry {
     };
   }
 
-  /** Returns whether there is a stored default class, unless the resource is older and has started provisioning. */
+  /**
+   * Returns whether a stored default class exists, and the resource is newer than that class or has not started yet.
+   */
   #followsDefault(object: ExternalDatabase): boolean {
     return this.#default !== undefined &&
       (isNew(object) || createdAt(object.metadata) >= createdAt(this.#default));
@@ -272,13 +282,14 @@ export class ClassRegistry {
   }
 
   /**
-   * Tenants can name any number of classes that do not exist. Their resources share the runtime of those that name
-   * none, which never starts and refuses every call.
+   * Returns a class's runtime, and creates it if needed. Tenants can name any number of classes that do not exist, so
+   * such names share the runtime of the resources without a class. That runtime never starts, and refuses every call.
    */
   #runtimeOf(name: string): ClassRuntime {
     const runtime = this.#runtimes.get(name);
     if (runtime !== undefined) return runtime;
     if (name !== UNRESOLVED_CLASS && !this.#stored.has(name)) return this.#runtimeOf(UNRESOLVED_CLASS);
+
     const created = new ClassRuntime({
       ...this.#o,
       name,
@@ -289,6 +300,7 @@ export class ClassRegistry {
       onSecretEvent: () => this.requestSync(),
     });
     this.#runtimes.set(name, created);
+
     const finalizer = new ClassFinalizer({
       ...this.#o.users,
       watched: () => created.object,
@@ -322,6 +334,7 @@ export class ClassRegistry {
           ? Infinity
           : forbiddenSince + FORBIDDEN_MS - clock.monotonic();
         const none = kind === "notFound" || remainingMs <= 0;
+
         if (logged !== message) {
           logged = message;
           if (none) {
@@ -329,6 +342,7 @@ export class ClassRegistry {
             log.log("info", `Continuing without classes: ${cause}`, { code: "ClassCrdMissing" });
           } else log.log("warn", "Failed to list the classes", { code: "ClassListFailed", error: message });
         }
+
         this.#problem = message;
         if (none) this.#listed();
         const wait = none
@@ -381,6 +395,7 @@ export class ClassRegistry {
 
   /** Selects the newest class that is marked as default, as Kubernetes does for StorageClasses. */
   #selectDefault(): void {
+    // A stored class with the shorthand class's name is refused as invalid (see `#runtimeOf`).
     const marked = [...this.#reflector.values()].flatMap(({ metadata }) =>
       metadata.annotations?.[IS_DEFAULT_CLASS] === "true" && !this.#isShorthand(metadata.name)
         ? [metadata]
@@ -395,6 +410,7 @@ export class ClassRegistry {
         others: names.slice(1).join(", "),
       });
     }
+
     this.#defaults = names;
     const before = this.#default;
     this.#default = marked[0];
@@ -439,6 +455,8 @@ export class ClassRegistry {
       const isWaiting = runtime.awaitsSecret || runtime.refresh.isPending;
       return hasStatus && hasFinalizers && !isWaiting && runtime.deletedAt === undefined;
     }
+
+    // The class is deleted. Its runtime stays while calls or resources use it, so that work resumes if it returns.
     if (!runtime.idle) return false;
     if (this.#o.resourcesOf(runtime.account).next().done) {
       this.#runtimes.delete(runtime.name);
@@ -481,16 +499,18 @@ export class ClassRegistry {
     const patch = classStatusPatch(object, desired);
     if (patch === undefined) {
       this.#backoff.upToDate(name, now);
-      // Nothing is missing anymore, so a warning about dropped fields has to go.
+      // The stored status has every field, so an earlier warning about an outdated CRD must go in the next round.
       this.#droppedFields.delete(runtime);
       return !facts.droppedFields?.length;
     }
+
     const fingerprint = statusFingerprint(facts);
     if (!this.#backoff.mayWrite(object, fingerprint, now)) return false;
     this.#backoff.sent(name, now);
     try {
       this.#o.fence();
       const written = await classes.port.patchStatus(name, patch, { signal });
+      // The API server silently drops the fields that an outdated CRD lacks. The next status reports them.
       this.#droppedFields.set(runtime, droppedFields(classStatusSchema, desired, written.status));
       // A write whose changes were all dropped causes no watch event.
       if (written.metadata.resourceVersion === object.metadata.resourceVersion) this.#backoff.observed(name);

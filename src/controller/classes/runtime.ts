@@ -123,7 +123,10 @@ export class ClassRuntime {
       this.account.client.mutationsInFlight === 0;
   }
 
-  /** Returns whether a resource asks for a database that its name already has in this class, as in an undo. */
+  /**
+   * Returns whether this class already has a database for the resource: its own, or a predecessor that it does not skip
+   * (`isNamed`). A class that is being deleted still serves such a resource, so that an undelete works.
+   */
   isReturning(object: ExternalDatabase): boolean {
     const { metadata } = object;
     return this.account.inventory.named(metadata).some((database) =>
@@ -157,9 +160,11 @@ export class ClassRuntime {
     if (
       before !== undefined && before.metadata.deletionTimestamp !== this.deletedAt && object !== undefined
     ) {
+      // The Secret was deleted before the class. Its last data is now usable again (see secret_watch.ts).
       if (this.#secret?.loaded && !this.#secret.exists) this.#rotated(this.#secret);
       this.#o.onChange();
     }
+
     // Other changes to the status or metadata do not affect the class's resources.
     if (before !== undefined && object !== undefined && !recreated && equal(before.spec, object.spec)) return;
     this.#applySpec(recreated);
@@ -179,6 +184,7 @@ export class ClassRuntime {
     this.#check = this.#validate();
     const { spec, problem } = this.#check;
     if (problem !== undefined) this.#logInvalid(problem);
+
     if (!equal(spec?.credentialsSecretRef, previous?.credentialsSecretRef)) {
       this.#referencedAt = this.changedAt;
       this.#secret?.stop();
@@ -187,6 +193,7 @@ export class ClassRuntime {
     this.account.setRecovery(spec?.recovery);
     if (object !== undefined) this.account.configure(this.#settings());
     this.#applyBackups(spec, previous);
+
     if (spec !== undefined && (recreated || this.#needsProvider(spec, previous))) this.#replaceProvider(spec);
     if (pollMs !== this.#check.pollMs) this.#stop(); // restarted below with the new interval
     this.#update();
@@ -198,6 +205,7 @@ export class ClassRuntime {
     const { info } = this.account.identity;
     const { spec } = this.#check;
     const window = spec?.defaults?.recoveryWindow ?? spec?.allowed?.recoveryWindow;
+    // Warn if the class promises a recovery window that its provider cannot give.
     const ignored = window !== undefined && info !== undefined && !info.fields?.includes("recoveryWindow");
     return {
       ...accountState(this.account),
@@ -214,7 +222,11 @@ export class ClassRuntime {
     };
   }
 
+  /**
+   * `kubectl edb server` edits the Secret and waits for its version here, so the version appears only after a check.
+   */
   #observedSecret(): ClassState["observedSecret"] {
+    // `URL_FORMATS` has the providers whose Secret lists servers.
     if (this.#secret === undefined || !URL_FORMATS.has(this.spec?.provider ?? "")) return undefined;
     const { key: { namespace }, resourceVersion } = this.#secret;
     const isChecked = resourceVersion !== undefined && this.account.identity.checkedAt >= this.credentialsAt;
@@ -231,6 +243,9 @@ export class ClassRuntime {
     };
   }
 
+  /**
+   * A provider gets its credentials through a callback, so a switch from one Secret to another needs no new provider.
+   */
   #needsProvider(spec: ClassSpec, previous: ClassSpec | undefined): boolean {
     return this.#provider === undefined || previous === undefined ||
       !equal(previous.parameters, spec.parameters) ||
@@ -318,6 +333,7 @@ export class ClassRuntime {
       this.#bucketSecret?.stop();
       this.#bucketSecret = this.#watchSecret(backups?.secretRef, () => this.#connectBucket());
     }
+
     const hasOtherClusters = !equal(spec?.recovery?.previousClusters, previous?.recovery?.previousClusters);
     const hasOtherStore = (["url", "serverSideEncryption", "kmsKeyId"] as const)
       .some((field) => backups?.[field] !== previous?.backups?.[field]);
@@ -353,8 +369,8 @@ export class ClassRuntime {
   }
 
   /**
-   * Call periodically while {@linkcode awaitsSecret}. If the credentials Secret cannot be read, starts polling without it. The provider
-   * calls then fail, so the class's resources report the Secret's error instead of waiting.
+   * Call periodically while {@linkcode awaitsSecret}. If the credentials Secret cannot be read, starts polling without
+   * it. The provider calls then fail, so the class's resources report the Secret's error instead of waiting.
    */
   tick(): void {
     if (this.#secret?.giveUpIfFailing()) this.#update();

@@ -107,7 +107,10 @@ export class SecretWatch {
     return true;
   }
 
-  /** A class and its Secret are often deleted together, in any order. Their resources must still finish. */
+  /**
+   * A class and its Secret are often deleted together, in any order. The class's resources still need the credentials
+   * to finish their own deletion, so a class that is being deleted keeps the Secret's last data.
+   */
   get #usable(): StoredSecret["data"] | undefined {
     return this.options.isClassDeleted() ? this.#lastData : this.#data;
   }

@@ -1,6 +1,9 @@
 /**
  * Computes the status of an ExternalDatabaseClass. This module does no I/O.
  *
+ * A restarted operator at first knows less than the stored status. Most fields therefore keep their stored values until
+ * the servers or the bucket have been read again.
+ *
  * @module
  */
 import type { BucketReport } from "../../account/backups/keeper.ts";
@@ -38,7 +41,7 @@ export interface ClassState {
   readonly newerDefault?: string | undefined;
   /** The reason that the credentials Secret is unavailable, if it is. */
   readonly credentials?: string | undefined;
-  /** It has no version until the servers in the latest one are checked. */
+  /** The class's Secret. Its `resourceVersion` is missing until the servers in the latest version are checked. */
   readonly observedSecret?: ClassStatus["observedSecret"];
   readonly account: { readonly name: string | undefined } | undefined;
   /** Whether the provider has yet to respond with the current parameters and Secret. */
@@ -95,6 +98,7 @@ function ready(state: ClassState): ConditionFields {
     : { ...condition, status: "False", reason: "Terminating", message: note };
 }
 
+/** Returns `Ready`, apart from the bucket and a deletion. The first problem that applies gives the reason. */
 function usable(
   { specError, credentials, unchecked, account, servers = [], error }: ClassState,
 ): ConditionFields {
@@ -104,13 +108,18 @@ function usable(
   }
   if (credentials !== undefined) return condition("False", "CredentialsMissing", normalize(credentials));
   const pending = condition("Unknown", "Pending", "Waiting for the provider to respond");
+  // The results below would still describe the previous parameters or Secret.
   if (unchecked) return pending;
+
+  // The message covers all servers, but starts with the server whose problem gives the reason.
   const faulty = servers.find(faultOf);
   const notes = normalize([...new Set([faulty, ...servers])].flatMap((s) => noteOn(s) ?? []).join(". "));
   if (faulty) return condition("False", readFailureReason(faultOf(faulty)!), notes);
+  // A server can respond and still have a fault, such as lost records.
   const [fault] = servers.flatMap(({ fault }) => fault ?? []);
   if (fault !== undefined) return condition("False", fault.reason, notes);
   if (servers.some(({ closed }) => closed !== undefined)) return condition("False", "ServerClosed", notes);
+
   if (error !== undefined) {
     return condition("False", readFailureReason(error), sentence(normalize(error.message)));
   }
@@ -148,6 +157,7 @@ function noteOn(server: ServerView | undefined): string | undefined {
 function serversOf({ servers }: ClassState, before: ClassStatus["servers"]): ClassStatus["servers"] {
   return servers?.map((server) => {
     const { address, identity, version, reachable, databases, cordoned, held } = server;
+    // These three fields are not carried over, because they must disappear when their cause does.
     const { message: _message, cordoned: _cordoned, held: _held, ...known } = before?.find((each) =>
       each.address === address
     ) ?? {};
@@ -224,8 +234,11 @@ export function classStatusOf(
   state: ClassState,
   time: string,
 ): ClassStatus {
+  // A stored condition normally stays if this process has no value for it. But once the provider has responded without
+  // warnings, a stored `Configured` is outdated.
   const resolved = state.account !== undefined && state.warnings === undefined;
   const before = (status.conditions ?? []).filter(({ type }) => !(resolved && type === "Configured"));
+
   const own = classConditions(state).map(
     (c): Condition => {
       const same = before.find((b) => b.type === c.type);
@@ -243,6 +256,7 @@ export function classStatusOf(
       };
     },
   );
+
   const account = state.account?.name ?? status.account;
   const servers = serversOf(state, status.servers);
   const { backups: storedBackups, ...rest } = status;
@@ -257,6 +271,7 @@ export function classStatusOf(
     observedGeneration: metadata.generation,
     conditions: [
       ...own,
+      // Keep the other stored conditions, except for the types that must disappear when they no longer apply.
       ...before.filter(({ type }) =>
         !["Reconciling", "Stalled", "BackupsReady"].includes(type) && !own.some((c) => c.type === type)
       ),

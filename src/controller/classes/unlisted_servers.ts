@@ -1,5 +1,8 @@
 /**
- * Warns of servers that resources use but their class does not list, as after an update from an outdated list.
+ * Warns of servers that hold the databases of resources, but that the class no longer lists.
+ *
+ * For example, an administrator adds server B, and someone later applies an old copy of the class's Secret that has
+ * only server A. All listed servers are healthy, but the operator can no longer reach the databases on B.
  *
  * @module
  */
@@ -16,14 +19,17 @@ export function unlistedServerWarnings(
   servers: readonly ServerView[],
   resources: Iterable<ExternalDatabase>,
 ): string[] {
-  // A server that has never responded could be any of them, and Ready already reports it.
+  // A listed server that has never responded could be the server that seems unlisted. Ready already reports it.
+  // A `spare` server, such as a standby whose primary is listed, holds no databases of its own.
   if (servers.some(({ identity, spare }) => identity === undefined && !spare)) return [];
+
   const listed = new Set(servers.map(({ identity }) => identity));
   const stranded = [...resources].flatMap(({ metadata, status: { providerId, endpoint } = {} }) =>
     providerId === undefined || listed.has(serverOf(providerId))
       ? []
       : { name: keyText(metadata), identity: serverOf(providerId), endpoint }
   ).sort((a, b) => a.name < b.name ? -1 : 1);
+
   return [...Map.groupBy(stranded, ({ identity }) => identity).values()].slice(0, MAX_WARNINGS).map(
     (group) => {
       const { name, identity, endpoint = "address unknown" } = group[0]!;

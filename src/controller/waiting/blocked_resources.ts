@@ -1,6 +1,9 @@
 /**
  * Wakes the resources that cannot get a database because of another resource, database or class, when one changes.
  *
+ * For example, a new `orders` waits because an earlier resource with the same Secret name left a database. If that
+ * database goes away, `orders` itself does not change, so no watch event wakes its actor.
+ *
  * @module
  */
 import type { ActorRunner } from "../../actor/runner.ts";
@@ -15,6 +18,7 @@ const MIN_INTERVAL_MS = 5_000;
 export class BlockedResources {
   /** By namespace or by `namespace/name`, the runners that have seen every change so far. */
   readonly #current = new Map<string, Set<ActorRunner>>();
+  /** The runners that have missed a change, and are woken in the next round. */
   readonly #outdated = new Set<ActorRunner>();
   #timer: TimerId | undefined;
   #wokenAt = LONG_AGO;

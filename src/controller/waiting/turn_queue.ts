@@ -17,7 +17,7 @@ interface Candidate {
   readonly turn: Turn;
 }
 
-/** The turns of all servers. It has at most one entry of each kind for a resource. */
+/** The turns of all servers. A resource first waits, then has a turn reserved, and then holds that turn. */
 export class TurnQueue {
   readonly #held = new Map<ActorRunner, Turn>();
   /** The turns that are kept free until the woken actor has acted, so that the last holder cannot take them again. */
@@ -43,6 +43,8 @@ export class TurnQueue {
       this.#held.set(runner, held);
       this.#waiting.delete(runner);
     }
+
+    // The woken actor has taken its turn, or is busy with other work. Either way, its reservation ends.
     if (held !== undefined || runner.operation !== undefined) this.#reserved.delete(runner);
     if (before !== undefined && !equal(before, this.#turnOf(runner))) this.#assignTurns();
   }
@@ -52,6 +54,7 @@ export class TurnQueue {
     if (turns.length === 0) this.#waiting.delete(runner);
     else this.#waiting.set(runner, turns);
     this.update(runner);
+    // The woken actor is idle again without having used its reservation, so the turn is free.
     if (this.#reserved.delete(runner)) this.#assignTurns();
   }
 

@@ -39,6 +39,7 @@ export class WaitingResources implements RunnerObserver {
   }
 
   onCrash(runner: ActorRunner): void {
+    // A crashed actor cannot use a turn, and a turn that is reserved for it would block other resources.
     this.turns.wait(runner, []);
   }
 
@@ -52,7 +53,9 @@ export class WaitingResources implements RunnerObserver {
   }
 
   onList(account: ProviderAccount, runners: Iterable<ActorRunner>): void {
-    // The list may show the earlier database of a resource in any class.
+    // A resource in any class may have got an empty database while its earlier data could not be seen. If this list or
+    // the bucket shows that data, the resource must report it or record a skip. The resource is in sync and its own
+    // database has not changed, so the poll alone does not wake it.
     for (const runner of runners) {
       const { object, report } = runner;
       const hasEarlier = account.inventory.othersNamed(object.metadata).length > 0 ||

@@ -24,6 +24,9 @@ export class AccountLink implements AccountHost, AccountResources {
     this.parts.term.checkActive();
   }
 
+  /**
+   * Throws while etcd may have been restored from a backup, because a change could then follow an outdated resource.
+   */
   checkMutation(): void {
     this.parts.term.rewinds.check();
   }
@@ -87,6 +90,7 @@ export class AccountLink implements AccountHost, AccountResources {
 
   resync(which: "all" | "unsynced"): void {
     const { secretInformer, supervisor } = this.parts;
+    // With this provider, a resource can get a connection Secret even if its spec names none.
     if (this.account.identity.info?.passwords === "always") secretInformer.enable();
     supervisor.onAccountChanged(this.account, which === "all");
   }

@@ -80,12 +80,14 @@ export class OperationEnvs {
       readLeftBehind: (database, holder, how) => account.readLeftBehind(database, holder, how),
       recordedBy: (id, mayBePartial) =>
         [...supervisor.runners].map((runner) => runner.object).filter((object) =>
+          // A resource has no claim if it has only ever observed the database, or if its ID is from another account.
           recordsId(object, id, mayBePartial) && managesIn(object, account.identity.info?.account)
         ),
     };
   }
 
   #classAccount(name: string): Promise<ClassAccount | undefined> {
+    // Just after a start, `undefined` would wrongly say that the class does not exist.
     if (!this.parts.classes.synced) {
       return Promise.reject(new OperationError("busy", "The classes have not been listed yet"));
     }

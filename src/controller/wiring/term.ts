@@ -1,6 +1,10 @@
 /**
  * This process's term as leader: whether it may send requests, and which earlier requests can still take effect.
  *
+ * A create can take effect minutes after its sender has stopped. A new leader therefore waits (the *consistency
+ * window*) before it believes that a database does not exist. The wait is shorter if the old leader notes on the Lease
+ * that no request is in doubt. `isInDoubt` and `inheritsDoubt` keep this process from noting that wrongly.
+ *
  * @module
  */
 import type { ProviderAccount } from "../../account/account.ts";

@@ -31,11 +31,15 @@ export class Views {
   of(uid: string, object: ExternalDatabase | undefined, account: ProviderAccount): View {
     const { deps, term, classes, secretInformer, clusterId } = this.parts;
     const { clock, cacheTtlMs = DEFAULT_CACHE_TTL_MS, missingGraceMs = MISSING_GRACE_MS } = deps;
+
+    // A deleted resource with the same name may have left its database in any class. The predecessors stay unknown
+    // until each class has listed its databases or failed, so that the resource does not start empty by mistake.
     const others = this.#existingAccounts().filter((each) => each !== account);
     const awaitedClass = others.find(({ hasAnswered }) => !hasAnswered)?.name;
     const known = object !== undefined && awaitedClass === undefined && (account.listed || account.cannotList)
       ? findPredecessors(object, [account, ...others], this.#activeResource, account)
       : undefined;
+
     return {
       ...account.view(uid),
       now: clock.monotonic(),
@@ -46,6 +50,7 @@ export class Views {
       cacheTtlMs,
       missingGraceMs,
       predecessors: account.listed ? known : undefined,
+      // If the class's own list has failed, the predecessors that were found may not be all of them.
       partialPredecessors: account.listed ? undefined : known,
       leftBehind: object && account.leftBehind(object),
       neighbors: object && (() => this.#resourcesIn(object.metadata.namespace)),
@@ -56,8 +61,9 @@ export class Views {
       class: object === undefined ? { name: account.name } : classes.view(object),
       classesWithEngine: object && (() => this.#classesWithEngine(object, others)),
       takenTurns: () => this.parts.waiting.turns.taken(uid),
-      // An inventory keeps the databases of an unlisted server until a poll has reached all the others.
-      // Until its own next poll, another class also misses this one's moves.
+      // An inventory (a class's last list of databases) can be outdated in two ways. It keeps the databases of a
+      // removed server until a poll has reached all other servers. And another class's inventory shows the old database
+      // of a move as live until that class's next poll.
       isHeld: (databaseKey) =>
         [account, ...others].some((each) =>
           each.inventory.holdersOf(databaseKey).some((id) =>
@@ -70,6 +76,7 @@ export class Views {
     };
   }
 
+  /** Returns the classes that a message can suggest if the resource's own class lacks its engine. */
   #classesWithEngine(object: ExternalDatabase, accounts: readonly ProviderAccount[]): ClassView[] {
     const { classes } = this.parts;
     const engine = canonicalEngine(object.spec.engine);
@@ -96,7 +103,12 @@ export class Views {
     return [...classes.accounts()].filter(({ name }) => classes.has(name));
   }
 
-  /** Returns the class of the database that returns to the resource, if there is one. */
+  /**
+   * Returns the class of the earlier database that the resource gets back, if there is exactly one.
+   *
+   * Suppose that `orders` names no class, is deleted, and is applied again after the default class has changed. It must
+   * get the class that has its data, and not the new default.
+   */
   earlierClass(object: ExternalDatabase): string | undefined {
     const { namespace, uid } = object.metadata;
     const accounts = this.#existingAccounts();
@@ -114,6 +126,7 @@ export class Views {
       lost: [],
     };
     const { className } = soleMatch(matchesAmong(expectedPredecessors(situation), situation), tenant) ?? {};
+    // The name comes from the database's tag, and that class may have been deleted since.
     return accounts.some(({ name }) => name === className) ? className : undefined;
   }
 }
