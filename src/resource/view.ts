@@ -100,8 +100,8 @@ export interface BackupsView {
   /** The trusted series with the resource's name or database, of any tenant. Undefined until they have been read. */
   readonly series: readonly SeriesContents[] | undefined;
   /**
-   * The series of other databases with the resource's name that were neither purged nor renamed, including
-   * dismissed ones and those of unlisted clusters.
+   * The series of other databases with the resource's name that were neither purged nor renamed. This includes series
+   * with a dismissal, and series of *unlisted* clusters (other clusters that `previousClusters` does not name).
    */
   readonly unended?: readonly SeriesContents[];
   /** Every series of the resource's database and of those in `series`, in any folder and under any name. */

@@ -19,7 +19,10 @@ export function blockedJob({ object }: Context): ConditionValue | undefined {
   return no(kind === "Trial" ? "TrialFailed" : "BackupFailed", text);
 }
 
-/** Reports what was known to stop the last backup's load when it was taken. A trial that has run since knows better. */
+/**
+ * Reports a backup that was already known not to load when it was taken, for example because it needs an extension that
+ * the class cannot install. The class may have been fixed since, so a trial's result overrides that finding.
+ */
 export function loadBlocker(
   { object }: Context,
   { newest, trialKind }: BackupFacts,
@@ -28,10 +31,11 @@ export function loadBlocker(
   if (obstacle === undefined || trial !== undefined) return undefined;
   const cause = "The last backup is complete, but the operator cannot load it.";
   if (obstacle.needsAdministrator) return no("NeedsAdministrator", `${cause} ${obstacle.message}`);
+  // Without trials, only a new backup can clear the condition.
   if (trialKind === undefined) {
     return no("NotRestorable", `${cause} ${obstacle.message} Afterward, take another backup.`);
   }
-  // A refused trial says what is still missing.
+  // If a trial was refused since, its message is more recent, and says what is still missing.
   const { message } = object.status?.internal?.trialFailure ?? obstacle;
   return no("NotRestorable", `${cause} ${message}`);
 }

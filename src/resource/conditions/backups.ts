@@ -1,6 +1,9 @@
 /**
  * The condition `BackedUp`. It has no effect on the others.
  *
+ * A backup helps only if it is recent and can be loaded. The condition reports the first problem in this order: no
+ * backup can be taken, backups fail or are late, or the last backup does not load.
+ *
  * @module
  */
 import { BACKUP_PREFIX, type BackupSettings, ROW_SECURITY_GUIDE } from "../../api/backups.ts";
@@ -32,11 +35,13 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
       `No backup can be taken until the class's bucket works. ${problem}`,
     );
   }
+
   const pending = unknown(
     "BackupPending",
     "There is no backup. A backup needs an available database, and a turn on its server.",
   );
   const facts = backupFacts(ctx);
+  // After a restart, the stored condition applies until the bucket has been read.
   if (facts === undefined) return stored ?? pending;
   const { newest } = facts;
   const blocked = blockedJob(ctx);
@@ -50,12 +55,14 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
     const cause = "A backup needs an available database, and a turn on its server. See the other conditions.";
     return no("BackupOverdue", `${last(newest)} ${cause}`);
   }
+
   const blocker = loadBlocker(ctx, facts);
   if (blocker !== undefined) return blocker;
   if (!hasData(newest)) return yes(newest, emptiness(facts));
   return trialProblem(ctx, facts, backups.settings) ?? yes(newest, proof(facts, backups.settings));
 }
 
+/** The class has no backup settings now. A user who relied on backups must learn that they have stopped. */
 function withoutSettings(ctx: Context, stored: ConditionValue): ConditionValue | undefined {
   const { object, view } = ctx;
   if (view.class.loading) return stored;
@@ -105,6 +112,9 @@ function trialProblem(
         "Ask an administrator to lower verifyMaxSizeGb, or to add disk and shorten verifyInterval until a trial has run.",
     );
   }
+
+  // A schema trial loads no rows, so its success does not clear the failure of a full trial. An older backup's failure
+  // counts only while the newest backup can get a trial, because nothing else could clear it.
   const failed = [lastTried, lastFullyTried].find((each) => each !== undefined && !isVerified(each));
   if (failed !== undefined && (trialKind !== undefined || failed === newest)) {
     const limit = failed === lastFullyTried && trialKind !== "Full"
@@ -116,6 +126,8 @@ function trialProblem(
         `"kubectl edb backup ${name} -n ${namespace}". ${limit}The cause: ${failed.trial.error}`,
     );
   }
+
+  // The trial failed without a result, which says nothing about the backup.
   const failure = trialKind && status?.internal?.trialFailure;
   return failure &&
     no("TrialFailed", `The last backup could not be tried. ${failure.message} The operator tries again.`);

@@ -153,20 +153,26 @@ export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unkn
 /** Returns the condition for a failed operation. Its message has the error, the retry delay and advice. `user` is the name in `spec.users` that the operation was for. */
 export function failureCondition(failure: Failure, user?: string, usualReason?: Reason): ConditionValue {
   const reason = failureReason(failure, usualReason);
+
+  // The operator wrote these messages for the user, so they get no further advice.
   if (reason === "CrdOutdated") return unknown(reason, failure.message);
+  // A conflict over a Secret takes the general form below, which also names the affected user.
   if ((isRefusal(failure) && failure.operation !== "writeSecret") || failure.code === "DataRemains") {
     return no(reason, oneLine(failure.message));
   }
-  // A provider sends so long a message only for SQL, which must stay whole.
+  // So long a message contains SQL for an administrator to run, which must not be truncated.
   if (failure.errorClass === "rejected" && failure.message.length > MAX_ADVICE) {
     return no(reason, failure.message);
   }
+
   const what = OPERATION_LABELS[failure.operation];
   // An error about a database or Secret that has another owner names UIDs that the user needs. Skip
   // `normalize`, which would remove them.
   const detail = failure.errorClass === "taken" ? oneLine(failure.message) : normalize(failure.message);
   const subject = user === undefined ? what : `${what} of user "${user}"`;
   const message = causeThen(detail, `${subject} failed (${describeBackoff(failure)}).`, hintOf(failure));
+
+  // A failed read or Kubernetes request says nothing about the database, so the status is Unknown.
   const read = failure.operation === "lookup" || failure.operation === "observe" ||
     failure.operation === "confirm";
   const condition = read || failure.errorClass === "kubernetes" || failure.errorClass === "conflict"

@@ -1,6 +1,9 @@
 /**
  * Explains why a resource waits for a recovery, and how to start one.
  *
+ * A new `orders` finds backups of an earlier `orders`, but no server has that database, as after the loss of both a
+ * cluster and its server. The resource waits, so that its application does not start on an empty database.
+ *
  * @module
  */
 import { ANNOTATION, TAG } from "../../api/constants.ts";
@@ -26,6 +29,7 @@ export function backupsExist(ctx: Context): ConditionValue | undefined {
   const choice = choiceOf(ctx);
   if (choice?.outcome !== "awaitRecovery") return undefined;
   const { lost, outdated } = choice;
+  // The database moved from server A to B, and the class has only A. Using A's database would lose the writes on B.
   if (outdated !== undefined) {
     return no(
       "AwaitingRecovery",
@@ -34,6 +38,8 @@ export function backupsExist(ctx: Context): ConditionValue | undefined {
         "as described in docs/reference/backups.md#if-a-server-has-an-outdated-database.",
     );
   }
+
+  // Backups that the resource may not restore, such as another tenant's, make it wait too.
   const fix = lostBackups(ctx).length > 0
     ? recoveryAdvice(ctx, ADD_SERVER_FIRST)
     : [skippedBackups(ctx), backupBlocker(ctx, lost)].filter(Boolean).join(" ");
@@ -97,6 +103,9 @@ export function backupBlocker(ctx: Context, lost: readonly LostDatabase[]): stri
   if (newest === undefined) {
     return "The backups cannot be read. Ask an administrator to check the class's ageIdentity and its condition BackupsReady.";
   }
+
+  // The backup is readable, so it is another tenant's or another class's. If a tenant of this cluster has claimed a
+  // previous cluster's backup, `heirTags` names that tenant.
   const { database, heirTags } = newest;
   const className = quote(database.tags[TAG.className] ?? "");
   return otherTenant(

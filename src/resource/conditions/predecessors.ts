@@ -1,6 +1,9 @@
 /**
  * Explains why the database of an earlier resource has not returned, and who can change that.
  *
+ * A resource that is deleted and applied again normally gets its database back. If it cannot, it waits, so that its
+ * application does not start on an empty database. `Blocker` in `model/choice.ts` describes each cause.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -57,6 +60,7 @@ function blocked(ctx: Context, predecessor: Predecessor, blocker: Blocker): Cond
     case "clone":
       return because(`is a clone of an earlier resource's database. ${ADOPT}`);
     case "otherClass": {
+      // Once a resource has had its finalizer, its class cannot change.
       const how = isNew(object)
         ? "set spec.className"
         : "delete this resource and apply it with that className";
@@ -129,6 +133,7 @@ function purgeNotice(ctx: Context, predecessor: Predecessor): string | undefined
   // Another cluster's purge does not wait for this one's resources.
   const isPurgedHere = predecessor.tags[TAG.cluster] === view.clusterId ||
     belongsTo(tenantOf(ctx), predecessor);
+  // `dropAdvice` marks a database that the operator did not create, and so never purges.
   if (lock === undefined || dropAdvice !== undefined || !isPurgedHere) return undefined;
   return Date.parse(lock.purgeAt) > view.wallNow
     ? `The purge is due at ${lock.purgeAt}, but waits for this resource.`
@@ -138,6 +143,7 @@ function purgeNotice(ctx: Context, predecessor: Predecessor): string | undefined
 /** Returns a sentence on how to skip all the earlier data that a new resource knows of. */
 export function freshStartAdvice(ctx: Context): string {
   const { object } = ctx;
+  // A copy from `kubectl edb copy` is made only once, so a skip would not give it new data.
   if (copyRequestOf(object) !== undefined) return `Otherwise, ${COPY_AGAIN}.`;
   const situation = situationOf(ctx);
   const earlier = [
@@ -181,11 +187,14 @@ export function otherTenant(
     return undefined;
   }
   if (tenancyOf(database.tags, released, tenant, recovery) !== undefined) return undefined;
+
   const [subject, where] = [`Database ${quote(database.id)}`, `in class ${quote(className)}.`];
   const local = cluster === tenant.clusterId;
+  // A database that was taken from this tenant needs a grant, or two clusters could keep taking it from each other.
   if (wasLostBy(tags, local ? tenant.namespaceUid : tenant.clusterId)) {
     return `${subject} was taken over by cluster ${quote(cluster)}. ${ADOPT}.`;
   }
+  // A *released* database was locked or retained. `namespaceMatch` covers only this cluster's released databases.
   return local && released
     ? `${subject} is from an earlier namespace with this name. If it is yours, ask an administrator to set recovery.namespaceMatch to Name ${where}`
     : `${subject} belongs to ${local ? "an earlier namespace in " : ""}cluster ${quote(cluster)}. ` +
@@ -196,6 +205,7 @@ export function otherTenant(
 /** Returns the text of the Warning about a predecessor that the resource has skipped. */
 export function skippedNotice(ctx: Context, predecessor: Predecessor): string {
   const { id, database, recovery = {} } = predecessor;
+  // The tenant's own old database becomes a restore point of the resource that skips it.
   if (database?.transfers?.left !== undefined && belongsTo(tenantOf(ctx), predecessor)) {
     const earlierResource = resourceOf(predecessor);
     const command = restoreCommand(ctx.object, database.transfers.left);

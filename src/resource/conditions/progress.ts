@@ -23,6 +23,7 @@ export function progressOf(
   // later.
   if (reason === "ClassMissing") return { type: "Reconciling", cause };
   // Stalled can make Helm or Flux roll back a release, so do not report it for an outage or a lost response.
+  // A failed read has the status Unknown, but missing or rejected credentials need an administrator all the same.
   const definite = reason === "Unauthorized" || reason === "CredentialsMissing" ||
     (status === "False" && !retrying);
   return { type: definite && needsUserAction(reason) ? "Stalled" : "Reconciling", cause };
@@ -35,5 +36,6 @@ export function progressOf(
 export function isOnlyBackingUp(object: ExternalDatabase, { ready, synced }: Conditions): boolean {
   if (synced.reason !== "BackingUp" || ready.status !== "True") return false;
   const isEdited = object.status?.observedGeneration !== object.metadata.generation;
+  // If the resource was already `Reconciling`, the backup must not make that work seem finished.
   return !isEdited && storedCondition(object, "Reconciling") === undefined;
 }

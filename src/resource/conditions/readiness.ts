@@ -1,6 +1,10 @@
 /**
  * Computes the `Ready` condition, and the `Synced` condition of a database that matches its spec.
  *
+ * `Ready` says that applications can connect, so the database must be serving, and any connection Secret must work. A
+ * restarted operator has read neither yet. A ready resource stays ready meanwhile, or each restart would look like an
+ * outage.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -117,11 +121,13 @@ export function polledReadiness(ctx: Context, otherwise: ConditionValue): Condit
   if (object.status?.providerId === undefined) return otherwise;
   const problem = serverProblem(ctx);
   if (problem !== undefined) return problem;
+  // In another provider account, "not found" says nothing about the database.
   const trusted = !isOtherAccount(view, ctx.log.account);
   if (trusted && observationOf(ctx)?.kind === "absent") {
     return no("ExternalMissing", `Database ${quotedId(ctx)} was not found at the provider.`);
   }
   const stored = storedCondition(object, "Ready");
+  // After a restart, a database that was missing stays so until the first read.
   if (trusted && cache.observation === undefined && stored?.reason === "ExternalMissing") return stored;
   return readiness(ctx, otherwise, Math.max(pollMs(ctx), view.pollMs));
 }
@@ -165,6 +171,9 @@ function passwordTakenOver(ctx: Context): ConditionValue | undefined {
   const { object, view } = ctx;
   const { configuration: { passwordSecret } = {}, tags = {} } = presentDatabase(ctx) ?? {};
   if (passwordSecret === undefined || isObserveOnly(object)) return undefined;
+
+  // A managed password is expected if the operator did not create the database, created it that way, or does not set
+  // passwords by default in this class. Even then, it is reported if it has replaced a password that the operator set.
   const handmade = isAdopted(object) && !(TAG.provisioned in tags);
   const intended = handmade || TAG.managedPassword in tags || view.provider?.passwords !== "always";
   if (intended && object.status?.binding?.id === undefined) return undefined;
@@ -205,6 +214,8 @@ function secretCondition(ctx: Context, otherwise?: ConditionValue): ConditionVal
   const { object, view, secret: { user }, backoff: { failures } } = ctx;
   const wasReady = wasUsable(ctx);
   const needed = needsSecret(ctx);
+
+  // Until the provider responds, only a binding in the status shows that the resource has a Secret by default.
   const undetermined = needed === undefined && view.provider === undefined;
   if (undetermined && object.status?.binding === undefined) return wasReady ? undefined : otherwise;
   if (!needed && !undetermined) return undefined;
@@ -218,6 +229,7 @@ function secretCondition(ctx: Context, otherwise?: ConditionValue): ConditionVal
     );
   }
   if (awaitsSource(ctx)) return passwordUnavailable(ctx);
+
   // The stored condition says nothing about a Secret that the spec has requested or renamed since.
   const isNewSecret = needed && bindingOf(object, user)?.name !== secretName(object, user);
   const problem = secretProblem(ctx, wasReady && !isNewSecret);
@@ -324,6 +336,7 @@ function incompleteImport(ctx: Context): ConditionValue | undefined {
 }
 
 function nothingToRotate(ctx: Context): ConditionValue | undefined {
+  // Any Secret after the first is for one of `spec.users`, to which `spec.rotation` applies too.
   if (ctx.object.spec.rotation === undefined || ctx.secrets.length > 1 || needsSecret(ctx) !== false) {
     return undefined;
   }

@@ -1,6 +1,10 @@
 /**
  * Says how to recover a lost database, or why a person must choose its data.
  *
+ * The operator never falls back to older data by itself, because that would silently lose writes. If the newest backup
+ * has a flaw, or another cluster may have newer data, the message says so. `model/point_choice.ts` defines the
+ * outcomes.
+ *
  * @module
  */
 import { MAX_OTHER_CLUSTERS } from "../../api/backup_schema.ts";
@@ -49,7 +53,7 @@ const FLAWS: Readonly<Record<Flaw, string>> = {
     "is not in the bucket. If the class had another spec.backups.url, ask an administrator to copy the backups here.",
 };
 
-/** With these, `backup/latest` means no backup. The plugin warns of the others. */
+/** `backup/latest` is refused if the newest backup has one of these flaws. The plugin warns of the other flaws. */
 const REFUSED_AS_LATEST: readonly Flaw[] = ["future", "unreadable", "newerFormat", "otherTenant", "missing"];
 
 /** What a resource says until the operator has listed the bucket. */
@@ -92,12 +96,16 @@ export function recoveryOffer(ctx: Context, newest: NewestData | undefined): Ext
   };
 }
 
+/**
+ * Returns what `kubectl edb recover --ignore-cluster` needs: the clusters that may have newer data, and the point to
+ * take if an administrator ignores them. After a fork, `ends` has the newest point of each branch.
+ */
 function blockOf(choice: PointChoice): ExternalDatabaseStatus["recoveryBlock"] {
   const verdict = verdictOf(choice);
   const doubts = choice.outcome === "blocked" ? choice.doubts : [];
   const takers = verdict.outcome === "takenOver" ? verdict.by : [];
   const clusters = [...new Set([...doubts, ...takers].map(({ cluster }) => cluster.slice(0, 63)))];
-  // Nobody can decide to ignore a cluster that the status does not name.
+  // If not all clusters fit, offer no point. Nobody can decide to ignore a cluster that the status does not name.
   if (clusters.length > MAX_OTHER_CLUSTERS) return { clusters: clusters.slice(0, MAX_OTHER_CLUSTERS) };
   if (verdict.outcome === "forked" && verdict.ends.length <= MAX_OTHER_CLUSTERS) {
     return {
@@ -116,6 +124,8 @@ export function latestBackupStatus(
 ): ExternalDatabaseStatus["latestBackup"] {
   if (isObserveOnly(ctx.object)) return undefined;
   if (backupsOf(ctx) === undefined) return last === undefined ? undefined : ctx.object.status?.latestBackup;
+
+  // `backup/latest` normally means the last listed backup. The field is set only if it means another backup, or none.
   const choice = doubtAboutLostData(ctx) ?? latestBackup(ctx);
   const means = (point: string | undefined) => point === last ? undefined : { point };
   if (choice.outcome === "chosen") return means(choice.point.name);
@@ -217,7 +227,9 @@ function flawAdvice(
   const mayLoad = (point: Point) =>
     point.flaw === undefined || point.flaw === "recreated" || point.flaw === "trialFailed";
   const older = points.find((point) => point.flaw === undefined && point.name !== name);
+  // A flawed backup that may still load is offered first if it is newer than every sound point.
   const doubtful = points.find(mayLoad) === older ? undefined : points.find(mayLoad);
+  // Another tenant's backup is not named. The newest data can also be a copy or an old database instead of a backup.
   const subject = flaw === "otherTenant" || backupIdOf(name) === undefined
     ? "The newest data"
     : `The newest backup, ${name},`;
@@ -229,6 +241,7 @@ function flawAdvice(
 
 /** Returns how to get missing data back, if there is a restore point. */
 export function missingDataAdvice(ctx: Context): string | undefined {
+  // A recovery chooses only among backups and old databases. Without either, a copy may still have the data.
   const hasOwnData = awaitsRecovery(ctx) && newestData(ctx)?.outcome !== "none";
   return hasOwnData ? recoveryAdvice(ctx) : restoreAdvice(ctx);
 }

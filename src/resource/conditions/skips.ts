@@ -1,6 +1,9 @@
 /**
  * Reports earlier data that a user must still restore or skip, after a resource already has a database.
  *
+ * For example, `orders` starts empty while another class is failing, and that class turns out to have the earlier
+ * `orders`. Both databases may now have rows that matter, and the operator cannot merge them, so a user must choose.
+ *
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
@@ -32,6 +35,7 @@ export function dataInDoubt(ctx: Context): ConditionValue | undefined {
 function predecessorFound(ctx: Context): ConditionValue | undefined {
   const late = latePredecessors(ctx);
   if (late.length === 0) return undefined;
+  // A database that a move left behind is outdated, so the advice points to the server with the current data.
   const old = late.map(({ database }) => database!).find(isLeftBehind);
   const cause = old === undefined
     ? `class ${quote(late[0]!.className)} has an earlier one: ${quoteAll(late.map(({ id }) => id))}. ` +
@@ -57,7 +61,10 @@ function backupsFound(ctx: Context): ConditionValue | undefined {
   return undecided(sentences.filter(Boolean).join(" "), late);
 }
 
-/** A database that is older than the other's backups did not start empty in its place, so it may have the newer rows. */
+/**
+ * Warns if the resource's database is older than every backup of the lost database. It then did not start empty in the
+ * lost database's place, and a restore could replace the newer rows.
+ */
 function forkWarning(ctx: Context, late: readonly LostDatabase[]): string | undefined {
   const database = presentDatabase(ctx);
   const series = late.flatMap((lost) => lost.series);
@@ -70,6 +77,7 @@ function lostBackupAdvice(ctx: Context, late: readonly LostDatabase[]): string |
   const { object } = ctx;
   const keys = (backupsOf(ctx) ?? []).map(({ databaseKey }) => databaseKey)
     .filter((key) => late.some(({ databaseKey }) => databaseKey === key));
+  // The tenant may use none of these backups. The caller says why.
   if (keys.length === 0) return undefined;
   const newest = newestDataOf(ctx, keys);
   if (newest?.outcome !== "chosen") return whyNoRecoveryPoint(ctx, newest) ?? READING_BACKUPS;

@@ -40,6 +40,7 @@ export function kindOf(ctx: Context): TransferKind {
   const transfer = openTransfer(ctx.object) ?? untrackedTransfer(ctx);
   if (transfer !== undefined) return transfer.kind;
   if (isUnanswered(ctx.object)) return requestOf(ctx.object)?.kind ?? "Restore";
+  // Without a request, a database that is not in service yet awaits its copy. Any other has only scheduled work.
   return ctx.object.status?.endpoint === undefined ? "Copy" : "ScheduledBackup";
 }
 

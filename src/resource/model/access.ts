@@ -13,8 +13,9 @@ import type { View } from "../view.ts";
 /**
  * Returns whether the class's `spec.adoption` allows the namespace to use an existing database or snapshot.
  *
- * A plain name selects only a database that the operator did not create and has not recorded for another namespace.
- * Otherwise, a forgotten grant would cover any database that takes the name later.
+ * A grant lists IDs, or plain names such as `orders`. A name selects only a `handmade` database (the operator did not
+ * create it) that is not tagged for another namespace or cluster. Otherwise, a forgotten grant would cover any
+ * database that takes the name later.
  */
 export function isGranted(
   namespace: string,

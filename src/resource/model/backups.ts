@@ -1,5 +1,8 @@
 /**
- * Decides whose a backup is, and how long it is kept.
+ * Decides which tenant may use a backup, and how long the backup is kept.
+ *
+ * Age alone must not decide. If the backups of `orders` have been failing for weeks, or have been empty since someone
+ * dropped its tables, the last good backup would expire. See "Expiry" in docs/reference/backups.md.
  *
  * @module
  */
@@ -37,8 +40,8 @@ export function backupPolicyOf(object: ExternalDatabase): "Scheduled" | "None" {
  * tenant if one of the `known` databases shows that the tenant has since undeleted the database that was
  * backed up.
  *
- * Every namespace with the right name inherits from a previous cluster. Once a tenant has taken the database
- * in this cluster, that tenant's tags must therefore pass too.
+ * Any namespace with the right name inherits a previous cluster's backups, even if another team has that name by now.
+ * So once a tenant has taken the database in this cluster, that tenant's tags (`heirTags`) must pass too.
  */
 export function isBackupOf(
   tenant: Tenant & { readonly namespaceUid: string },
@@ -47,7 +50,8 @@ export function isBackupOf(
   known: readonly Pick<Database, "id" | "tags">[],
 ): boolean {
   const isTenants = (tags: Database["tags"]) => {
-    // A cluster may not take back a database that it has lost to another. But it may read that one's backups.
+    // The `lost-by` tag keeps this cluster from taking a database back from another cluster. Reading the other
+    // cluster's backups takes nothing away, so ignore the tag.
     const judged = tags[TAG.cluster] === tenant.clusterId ? tags : { ...tags, [TAG.lostBy]: "" };
     return tenancyOf(judged, true, tenant, recovery) !== undefined;
   };
@@ -84,12 +88,17 @@ export function expiryTimes(
 ): Map<Backup, number> {
   const { now, settings: { keepMs, monthlyAfterMs = keepMs }, keepsLast } = retention;
   const sorted = backups.toSorted(newestFirst);
-  // A backup that is dated in the future may be older than the others.
+
+  // A wrong clock can date an old backup in the future. It then seems the newest, and the truly newest backup would
+  // expire. So the backups to keep are chosen both with and without such backups.
   const past = sorted.filter(({ dataTime }) => hasPassed(dataTime, now));
   const kept = new Set(keepsLast ? [sorted, past].flatMap((each) => keptAtAnyAge(each, retention)) : []);
+
+  // Users can request any number of backups. Beyond the limit, the oldest that are not in `kept` expire at once.
   const requested = sorted.filter((each) => !wasScheduled(each));
   const room = Math.max(0, MAX_REQUESTED_BACKUPS - requested.filter((each) => kept.has(each)).length);
   const surplus = requested.filter((each) => !kept.has(each)).slice(room);
+
   const unreplaced = new Set(keepsLast ? keptUntilTrial(sorted, retention) : []);
   const monthly = monthlyBackups(backups, retention);
   const final = finalBackup(sorted, retention);
@@ -101,7 +110,10 @@ export function expiryTimes(
   }));
 }
 
-/** Returns the backup with the last data of a purged database, unless that was a preview. It stays for all of `keep`. */
+/**
+ * Returns a purged database's last backup with data, which stays for all of `keep` even if it is not a monthly
+ * backup. A short-lived database, such as a pull request's preview, has no such backup.
+ */
 function finalBackup(sorted: readonly Backup[], retention: Retention): Backup | undefined {
   const isPurged = retention.database === undefined && retention.ended.length > 0;
   if (!isPurged || wasShortLived(retention)) return undefined;
@@ -112,11 +124,11 @@ function finalBackup(sorted: readonly Backup[], retention: Retention): Backup | 
 function keptAtAnyAge(sorted: readonly Backup[], { database, settings }: Retention): (Backup | undefined)[] {
   const current = sorted.filter((each) => !predatesRecovery(each, database));
   const kept = [current[0], current.find(isVerified)];
-  // A requested backup does not replace a scheduled one.
+  // The schedule counts from the last scheduled backup, which a requested backup does not replace.
   kept.push(sorted.find(wasScheduled));
   // The database may have been emptied by mistake.
   kept.push(sorted.find(hasData));
-  // A schema trial says nothing about rows, so it replaces neither a failure nor a success of a full one.
+  // A schema trial loads no rows. It must not hide a failed full trial, or let the last backup with proven rows expire.
   if (hasFullTrials(settings)) {
     kept.push(current.find(hadFullTrial));
     kept.push(sorted.filter(hadFullTrial).find(isVerified));
@@ -129,7 +141,10 @@ function keptAtAnyAge(sorted: readonly Backup[], { database, settings }: Retenti
   return kept;
 }
 
-/** Returns the backups from before a recovery, until a later one has passed a trial or, without trials, exists. */
+/**
+ * Returns the backups from before a recovery that must stay, because no newer backup has passed a trial yet. If
+ * trials are off, any newer backup is enough.
+ */
 function keptUntilTrial(backups: readonly Backup[], { database, settings }: Retention): Backup[] {
   const { earlier = [], later = [] } = Object.groupBy(
     backups,
@@ -156,9 +171,10 @@ export function hasFullTrials({ verifyIntervalMs, verifyMaxBytes }: BackupSettin
 /** Returns the kind of trial that a backup can get, if any. */
 export function trialKindOf(backup: Backup, settings: BackupSettings): TrialKind | undefined {
   if (settings.verifyIntervalMs === 0 || !hasData(backup)) return undefined;
+  // The backup has objects that only an administrator can create, so the operator cannot load it.
   if (backup.obstacle?.needsAdministrator) return undefined;
   if (!hasFullTrials(settings)) return "Schema";
   if (backup.database.usedBytes <= settings.verifyMaxBytes) return "Full";
-  // The limit was lowered. A backup has only one result, and that of a full trial must stay.
+  // If this backup had a full trial, the size limit was lowered since. A schema trial would overwrite that result.
   return hadFullTrial(backup) ? undefined : "Schema";
 }

@@ -1,6 +1,10 @@
 /**
  * Decides which database a new resource gets. Guards and messages only map the outcome of {@linkcode chooseDatabase}.
  *
+ * A new resource is not always meant to be empty: `orders` may have been deleted by mistake and applied again, or its
+ * cluster may have been rebuilt. Applications would write to an empty database, and those writes cannot be merged
+ * with the earlier data. So if earlier data may exist, the resource gets that data back or waits.
+ *
  * - A *predecessor* is the database of another resource of the namespace, with the same name or Secret name.
  * - A *lost database* had the same namespace and name. It was not purged, and only its backups can be found.
  * - The *tenant* is the namespace in this cluster. A re-created namespace or another cluster is another tenant,
@@ -80,6 +84,7 @@ export function chooseDatabase(situation: Situation): Choice {
   // A database that is named by its ID is read directly, and never starts empty.
   if (mustAwait(databases, object)) return { outcome: hasProviderId ? "adopt" : "awaitDatabases" };
 
+  // A server still has the resource's earlier database. With `spec.providerId`, a person accepts even outdated data.
   const expected = expectedPredecessors(situation);
   const matches = matchesAmong(expected, situation);
   const match = soleMatch(matches, situation.tenant);
@@ -88,11 +93,13 @@ export function chooseDatabase(situation: Situation): Choice {
     return hasProviderId ? { outcome: "undelete", database } : undeleteUnlessOutdated(database, situation);
   }
 
+  // Nothing can be undeleted. Create a database only if there is no other sign of earlier data.
   const lost = expectedLost(situation);
   if (lost.length > 0) return { outcome: "awaitRecovery", lost };
   if (hasProviderId) return { outcome: "adopt" };
   if (matches.length > 1) return { outcome: "ambiguous", matches };
   if (expected.length > 0) return blockedBy(match ?? likeliest(expected, situation), situation);
+  // A *spent* request was made for an earlier resource, whose saved manifest has been applied again.
   if (copyRequestOf(object)?.isSpent) return { outcome: "copyGone" };
   if (!isRecreating(object) && mustAwait(bucket, object)) return { outcome: "awaitBucket" };
   return { outcome: "create" };
@@ -129,6 +136,7 @@ export function expectedPredecessors(situation: Situation): Predecessor[] {
 /** Returns whether a resource expects the data of a predecessor, which is then not purged. */
 export function expectsDataOf(object: ExternalDatabase, candidate: Candidate, tenant: Tenant): boolean {
   const { providerId, internal } = object.status ?? {};
+  // The resource started with an existing database, so it did not start empty in a predecessor's place.
   if (providerId !== undefined && internal?.ignoresPredecessors) return false;
   if (isRequested(object, candidate)) return true;
   if (skips(object, candidate)) return false;
@@ -143,7 +151,10 @@ export function expectsDataOf(object: ExternalDatabase, candidate: Candidate, te
   return hasSameName(object, candidate) || (mayBeRename(object, candidate) && belongsTo(tenant, candidate));
 }
 
-/** Returns whether a new resource may be the database's resource under another name. */
+/**
+ * Returns whether a new resource may be the database's resource under another name. If `orders` becomes `orders-db`
+ * in Git but keeps its Secret's name, a new database would give the same application empty tables.
+ */
 function mayBeRename(object: ExternalDatabase, candidate: Candidate): boolean {
   if (object.status?.providerId !== undefined || isRecreating(object)) return false;
   if (candidate.database && isOriginal(candidate.database) === false) return false;
@@ -161,7 +172,8 @@ function expectedLost(situation: Situation): LostDatabase[] {
   return lost.filter((each) => {
     if (each.newest === undefined) return !endsWait(object) && !isSkipped(each, situation); // It cannot be read.
     if (requested === undefined) return !isSkipped(each, situation);
-    // An ID in the spec is the way back after a skip. A mere name can also mean a database on another server.
+    // With `spec.providerId`, only the named database matters. Its ID overrides a skip, so that a person can get
+    // skipped data back. A plain name can also mean a database on another server, so the annotation still applies.
     if (isCurrentOrFirstId(requested, each)) return true;
     return databaseNameIn(each.id) === requested && !isNamedAmong(object, each, situation);
   });
@@ -233,6 +245,7 @@ function blockerOf(predecessor: Predecessor, situation: Situation): Blocker | un
   if (database === undefined) return "unreadable";
   const blocker = undeleteBlocker(database, situation, predecessor.recovery ?? {});
   if (blocker !== undefined) return hasResource && !hasSameName(object, database) ? "secretInUse" : blocker;
+  // Without `inAccount`, the resource's class cannot reach the database.
   return !inAccount || isRecreating(object) || mayWantFreshData(object, database)
     ? "notRequested"
     : undefined;

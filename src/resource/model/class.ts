@@ -32,6 +32,7 @@ export const UNRESOLVED_CLASS = "(default)";
  * status.
  */
 export function classNameOf(object: ExternalDatabase): string | undefined {
+  // A new resource's annotation may have been copied from another resource's manifest, so it does not count.
   const pinned = isNew(object) ? undefined : object.metadata.annotations?.[PINNED_CLASS];
   return object.status?.className || pinned || requestedClass(object);
 }
@@ -84,6 +85,7 @@ export function classCondition(object: ExternalDatabase, view: View): ConditionV
     return transient(unknown("ClassMissing", message));
   }
   if (missing !== undefined) {
+    // Once provisioning has started in a class, naming another class does not help.
     const fix = isNew(object) || name === UNRESOLVED_CLASS
       ? "Set spec.className to a usable class, or ask an administrator to provide one."
       : "Ask an administrator to restore the class.";
@@ -123,10 +125,15 @@ export function forbiddenDeletion(object: ExternalDatabase, adopting = false): s
   const { name = "", deletionPolicies } = object.class ?? {};
   if (deletionPolicies === undefined) return undefined;
   const { metadata, status } = object;
+
+  // The resource was deleted during a repoint, which forces the policy `Retain` (see `policiesOf`).
   if (isTerminating(object) && status?.internal?.repointingTo && !deletionPolicies.includes("Retain")) {
     return "The resource was switching to another database, so both would be retained. " +
       `Ask an administrator to add Retain to spec.allowed.deletionPolicies in class ${quote(name)}.`;
   }
+
+  // ObserveOnly and the abandon annotation leave the database running. They count as `Retain`, or a tenant could use
+  // them to bypass the class's limit. A resource that owns no database leaves nothing running.
   const keeps = isObserveOnly(object) || metadata.annotations?.[ANNOTATION.abandon] === metadata.uid;
   if (keeps && ownsNothing(object) && !adopting) return undefined;
   const policy = keeps ? "Retain" : requestedDeletion(object);
@@ -160,6 +167,7 @@ export function notAllowed(
   view: Pick<View, "class">,
 ): string | undefined {
   const { name, allowed, closed } = view.class;
+  // The resource asks for the class that the operator's flags define. See `ClassView.closed`.
   if (closed) {
     const fix = isNew(object)
       ? "Remove spec.className, or name another class"
@@ -230,6 +238,7 @@ function checkSize(object: ExternalDatabase, allowed: ClassBounds): Excess | und
     : undefined;
 }
 
+/** A repoint retains the current database, so the class must allow `Retain`, unless the database was only observed. */
 function checkSwitch(object: ExternalDatabase, { deletionPolicies }: ClassBounds): Excess | undefined {
   if (deletionPolicies === undefined || deletionPolicies.includes("Retain")) return undefined;
   const isRepointing = repointTarget(object) !== undefined && !object.status?.internal?.observeOnly;

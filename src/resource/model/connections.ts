@@ -13,6 +13,7 @@ export function desiredLimits(
   { parameters: settings, users, managementPolicy }: Partial<ExternalDatabaseSpec>,
   { configuration }: Pick<Database, "configuration">,
 ): ConnectionLimits | undefined {
+  // The provider has no connection limits, or the operator may not change the database.
   if (configuration?.connections === undefined || managementPolicy === "ObserveOnly") return undefined;
   return limitsOf({ settings, users }, configuration.connections.classLimit);
 }
@@ -24,6 +25,8 @@ export function connectionsStatus(
   const { connections, knownUsers = [] } = configuration ?? {};
   const limits = connections?.applied;
   if (limits === undefined || !isLimited(limits)) return undefined;
+
+  // The status schema limits the number of users.
   const users = knownUsers.map((name) => [name, limitOfUser(limits, name)])
     .filter(([, limit]) => limit !== undefined)
     .slice(0, MAX_USERS);

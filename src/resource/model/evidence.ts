@@ -51,7 +51,10 @@ function unreadablePoint(cluster: string, { id, writtenAt }: Folder, flaw: Flaw)
   return { cluster, name: BACKUP_PREFIX + id, dataTime, time, timeline: undefined, flaw };
 }
 
-/** Returns the backups, markers and restores that unlisted clusters have among these series. */
+/**
+ * Returns the backups, markers and restores of other clusters that `previousClusters` does not list. The operator
+ * never loads their data, but this evidence shows that this cluster's last backup may not be the newest.
+ */
 export function unlistedIn(all: readonly SeriesContents[]): UnlistedEvidence[] {
   const unlisted = all.filter((each) => !isTrusted(each));
   return unlisted.flatMap((series) => [
@@ -62,6 +65,7 @@ export function unlistedIn(all: readonly SeriesContents[]): UnlistedEvidence[] {
 }
 
 function backupEvidence(series: SeriesContents): UnlistedEvidence[] {
+  // A database that the other cluster has purged, as after a rehearsal, can no longer be in use there.
   const kind = series.ended === undefined ? "backup" : "backupOfPurged";
   return pointsIn([series]).map((point) => ({ ...point, kind }));
 }

@@ -116,6 +116,7 @@ export function keptUntil(data: KeptData): Expiry {
     // point.
     if (successor === "gone") return { keep: "lastData" };
     if (resource.windowSeconds === undefined) return { keep: "resourceProtected" };
+    // While the live database is not Ready or is damaged, someone may yet need to restore this data.
     if (!resource.isReady) return { keep: "resourceNotReady" };
   }
   if (successor === "outOfService" || successor === "recreatedByHand") return { keep: "successorDamaged" };

@@ -1,6 +1,8 @@
 /**
- * Groups the series in a bucket by database. A *series* is a folder with the backups of one database. Each
- * cluster that has backed up the database has its own series.
+ * Describes the databases of which only backups are left, as after the loss of both a server and its cluster. A new
+ * resource with the same name must then await a recovery instead of starting empty (see `choice.ts`).
+ *
+ * Each cluster that has backed up a database has its own *series* (a folder), so the series are grouped by database.
  *
  * @module
  */
@@ -24,7 +26,10 @@ export interface LostDatabase extends Skippable {
   readonly isForeign: boolean;
 }
 
-/** Returns whether a resource that has a database reports the lost ones with its name. */
+/**
+ * Returns whether a resource that already has a database warns of lost databases with its name. An adopted or
+ * observed database, or a copy that the plugin made, did not start empty in a lost database's place.
+ */
 export function reportsLostDatabases(object: ExternalDatabase): boolean {
   return !object.status?.adopted && !isObserveOnly(object) && copyRequestOf(object) === undefined;
 }

@@ -1,6 +1,8 @@
 /**
- * Chooses the backup of each month that outlasts `monthlyAfter`. The choice is never stored, so an operator that does
- * not know the field keeps every backup until `keep`.
+ * Chooses the one backup of each month that is kept for long. With `monthlyAfter: 14d` and `keep: 365d`, that backup
+ * stays for a year, and the others expire after two weeks.
+ *
+ * The choice is never stored, so an older operator that does not know `monthlyAfter` keeps every backup until `keep`.
  *
  * @module
  */
@@ -40,16 +42,22 @@ export function monthlyBackups(
 ): Map<Backup, MonthlyChoice> {
   const { now, settings, keepsLast, ended } = retention;
   if (settings.monthlyAfterMs === undefined || wasShortLived(retention)) return new Map();
+
   const oldestFirst = backups.toSorted(newestFirst).reverse();
   const getsTrials = settings.verifyIntervalMs > 0 && ended.length === 0;
-  // Only the newest backup gets a trial, even if it has had one.
+  // The next trial tests the newest backup, even if that backup was tested before. Its result can therefore change.
   const nextTried = getsTrials && keepsLast
     ? oldestFirst.findLast(({ dataTime }) => Date.parse(dataTime) <= now)
     : undefined;
+
   const months = Map.groupBy(oldestFirst.filter(wasScheduled).filter(hasData), monthAndOwner);
   return new Map(
     months.values().map((month) => {
+      // Prefer a backup that is known to load. A backup that failed its trial is the last resort.
       const chosen = month.find(isVerified) ?? month.find(isUntried) ?? month[0]!;
+
+      // The status calls a backup monthly only once the choice is final. That is so if no backup can outrank the
+      // chosen one (`isBest`), or if the month can get neither another backup nor a trial that changes the order.
       const isBest = isVerified(chosen) ? chosen !== nextTried : isUntried(chosen) && !getsTrials;
       // A backup that began in the month can end on the next day.
       const mayGrow = ended.length === 0 && now < monthStart(chosen.dataTime, 1) + DAY_MS;
@@ -63,20 +71,25 @@ function isUntried({ trial }: Backup): boolean {
   return trial === undefined;
 }
 
-/** A backup cannot stand in for one that another tenant restores, or that another cluster or class expires. */
+/**
+ * Each tenant, cluster and class gets its own monthly backup. A tenant cannot restore another tenant's backup, and
+ * another cluster or class expires its backups by its own settings.
+ */
 function monthAndOwner({ dataTime, cluster, database: { tags } }: Backup): string {
   return [monthStart(dataTime, 0), cluster, tags[TAG.className], tags[TAG.namespaceUid]].join("/");
 }
 
-/** Returns whether the database was purged soon after its first backup, as a preview is. */
+/** Returns whether the database was purged soon after its first backup, as a pull request's preview is. */
 export function wasShortLived({ now, settings, ended, hasBackupsElsewhere }: MonthlyRetention): boolean {
+  // The first backup may be in another cluster's folder, so the database's age is unknown.
   if (hasBackupsElsewhere) return false;
   const [oldest] = ended.flatMap(({ backups, unreadable }) => [
     ...backups.map(({ dataTime }) => dataTime),
     ...unreadable.map(({ id }) => timeInBackupId(id)),
   ]).sort();
   if (oldest === undefined) return false;
-  // Once its earlier months have expired, every purged database looks short-lived.
+  // The previous month's backup may have expired, so `oldest` may not be the first. Without this check, every purged
+  // database would eventually look short-lived, and lose its last backups early.
   if (monthStart(oldest, -1) + settings.keepMs <= now) return false;
   return ended.every((series) => Date.parse(series.ended!.time) - Date.parse(oldest) < SHORT_LIFE_MS);
 }

@@ -26,6 +26,7 @@ export function ownership(
   database: Database,
 ): "ours" | "renamed" | "otherCluster" | "foreign" {
   if (database.tags[TAG.uid] !== object.metadata.uid) return "foreign";
+  // A cloned cluster has resources with the same UIDs, and must not manage the original cluster's databases.
   if ((database.tags[TAG.cluster] ?? view.clusterId) !== view.clusterId) return "otherCluster";
   return isRenamed(object, database) ? "renamed" : "ours";
 }
@@ -59,17 +60,19 @@ export function isOriginal(
 }
 
 /**
- * Returns those of the tagged databases that the resource could own. Used when the status has no database ID.
+ * Returns the tagged databases that the resource could own, when its status has no database ID. That happens after a
+ * crash during a create, or if the status was erased. The operator could later delete a wrongly chosen clone.
  */
 export function candidates(
   object: ExternalDatabase,
   tagged: readonly Database[],
 ): readonly Database[] {
+  // A retained database still has the tags, but the resource has given it up, as in a repoint.
   const unretained = tagged.filter((d) => !isRetained(d));
   const named = unretained.find((d) => d.id === requestedId(object));
   if (named !== undefined) {
     // In a blue/green switchover, a new instance takes over the name of the old one. `spec.providerId`
-    // still refers to the old instance, so prefer the new one.
+    // still refers to the old instance, so prefer the new one. An adopted instance has its former name in a tag.
     const moved = unretained.find((d) =>
       d.identifier !== undefined &&
       (named.tags[TAG.adopted] === undefined
@@ -78,15 +81,23 @@ export function candidates(
     );
     return [moved ?? unretained.find((d) => isLiveImportOf(d, named)) ?? named];
   }
+
+  // Prefer a proven original. An original that is being deleted may already have a replacement.
   const proven = unretained.filter((d) => isOriginal(d) === true);
   const live = proven.filter((d) => d.state !== "Deleting");
   if (proven.length > 0) return live.length > 0 ? live : proven;
+
+  // No database is a proven original. Rule out known clones, and databases from before the last recreation.
   return unretained.filter((d) =>
     isOriginal(d) === undefined && Number(d.tags[TAG.incarnation] ?? 1) >= incarnationOf(object)
   );
 }
 
-/** Returns whether an import has moved away from the `named` ID, which is now an outdated database or a move's target. */
+/**
+ * Returns whether `database` is where the import in `spec.providerId` lives now. After a move or a recovery from
+ * server A to B, the manifest still has the ID on A. The `named` database there is then outdated (its generation is
+ * no later than the arrival on B), or is the incomplete target of a move back (`copy` is set).
+ */
 function isLiveImportOf(database: Database, named: Database): boolean {
   if (!isImportId(named.id) || database.copy !== undefined || !hasFormerId(database, named.id)) return false;
   const arrival = database.transfers?.completedMoves?.at(-1)?.generation ?? 0;
@@ -109,6 +120,7 @@ export function ownedAmong(
 export function clonesOf(id: string, tagged: readonly Database[]): readonly string[] {
   return tagged
     .filter((d) => d.id !== id && d.state !== "Deleting" && !(isRetained(d) && isOriginal(d)))
+    // The incomplete target of a move or a recovery has the same tags. Its ID or its record identifies it.
     .filter((d) => d.copy === undefined || !hasHadId({ providerId: id }, d.id))
     .filter((d) => !d.copy?.move?.isRecovery && d.copy?.move?.from !== id)
     // A poll can read the old server before a move's switch, and the new one after it.
@@ -131,6 +143,7 @@ export function isSuccessor({ metadata, status }: ExternalDatabase, database: Da
 export function repointTarget(object: ExternalDatabase): string | undefined {
   const wanted = requestedId(object);
   const { providerId: recorded, internal } = object.status ?? {};
+  // After a blue/green switchover, the unchanged spec names the old instance. That is no request to switch back.
   return recorded === undefined || wanted === recorded || wanted === internal?.supersededProviderId
     ? undefined
     : wanted;
@@ -143,10 +156,15 @@ export function repointTarget(object: ExternalDatabase): string | undefined {
  */
 export function mayReclaim({ metadata, status }: ExternalDatabase, { tags }: Database): boolean {
   const restoredFromBackup = (status?.internal?.resourceUid ?? metadata.uid) !== metadata.uid;
+  // No later owner is known if the tag was removed, if the resource has only observed the database so far, or if a
+  // restore of the resource has changed its UID.
   return tags[TAG.uid] === undefined || status?.internal?.observeOnly === true || restoredFromBackup;
 }
 
-/** Returns whether the resource's status has this database ID or, if that `mayBePartial`, one with a further part. */
+/**
+ * Returns whether the resource's status has this database ID. Set `mayBePartial` if the database's record may be
+ * lost. Only the record has the last part of the ID of a database with a chosen name, so `<id>/…` then matches too.
+ */
 export function recordsId({ status }: ExternalDatabase, id: string, mayBePartial = false): boolean {
   const recorded = status?.providerId;
   return recorded === id || (mayBePartial && recorded?.startsWith(`${id}/`) === true);

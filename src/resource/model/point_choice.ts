@@ -1,6 +1,9 @@
 /**
  * Chooses a database's newest data by its history, or nothing. Only a person may choose older data.
  *
+ * The latest backup does not always have that data. Suppose that cluster A is lost, and `orders` is recovered in
+ * cluster B. If A comes back, it goes on backing up its outdated `orders`, which lacks everything written in B.
+ *
  * - A *timeline* is one branch of that history. They are ordered by their start. See `backups/timeline.ts`.
  * - A timeline's *end* is its newest point or, until it has one, the point that it began with.
  * - A cluster is *listed* if it is this one, or in the class's `previousClusters`.
@@ -102,6 +105,7 @@ export function choosePoint(history: DatabaseHistory): PointChoice {
   const latest = latestTimeline([history.own, ...history.points.map(({ timeline }) => timeline)]);
   const end = endOf(history, latest);
   const verdict = verdictOn(history, latest, end);
+  // A takeover is not offered as a doubt, because `--ignore-cluster` does not dismiss it.
   const takers = verdict.outcome === "takenOver" ? verdict.by.map(({ cluster }) => cluster) : [];
   const doubts = doubtsAbout(history, latest, end).filter(({ cluster }) => !takers.includes(cluster));
   return doubts.length === 0 ? verdict : { outcome: "blocked", doubts, otherwise: verdict };
@@ -117,7 +121,9 @@ function doubtsAbout(history: DatabaseHistory, latest: Timeline, end: Point | un
   // Backups of the resource's own timeline show that this is the bucket that its database used.
   const hasOwnBackups = own !== undefined && points.some((each) => isOn(own, each) && isBackup(each));
   const uses = unlisted.filter(({ kind, timeline, time }) => {
+    // The other cluster went on with a timeline that the resource has already left.
     if (timeline && own && timeline.start < own.start) return false;
+    // The other cluster started a later timeline and has not purged it, so applications may be writing there.
     const mayBeInUse = kind === "backup" || kind === "restore";
     if (timeline && timeline.start > latest.start && mayBeInUse) return true;
     return end === undefined || time >= end.time;
@@ -135,14 +141,20 @@ function verdictOn(history: DatabaseHistory, latest: Timeline, end: Point | unde
   const points = history.points.filter((each) => isInHistory(latest, each));
   const flawed = (flaw: Flaw, name?: string): Verdict => ({ outcome: "flawed", flaw, name, points });
 
+  // The status has seen a backup that the bucket now lacks, so choosing the end would silently load older data.
+  // A time in the future is ignored, because no newer backup would count as later.
   if (own && lastBackup && lastBackup.time <= now && lacks(history, own, lastBackup)) {
     return flawed("missing", lastBackup.name);
   }
   if (end === undefined) {
     return history.points.length === 0 ? { outcome: "none" } : flawed("missing", latest.origin?.point);
   }
+
+  // An unlisted cluster has continued from data newer than the end, as after a migration.
   const by = takersOf(history, latest, end);
   if (by.length > 0) return { outcome: "takenOver", by };
+
+  // Two versions of the database have been running, and either may have the applications' last writes.
   const rivals = rivalsOf(history, latest);
   const revived = own === undefined ? history.revived?.filter(({ time }) => time > latest.start) ?? [] : [];
   if (rivals.length + revived.length > 0) {
@@ -151,6 +163,7 @@ function verdictOn(history: DatabaseHistory, latest: Timeline, end: Point | unde
       ends: [end, ...rivals.flatMap((each) => endOf(history, each) ?? []), ...revived],
     };
   }
+
   // A flaw comes last, because its advice would hide a takeover or a fork.
   const { flaw, name } = unreadableRival(history, latest) ?? end;
   return flaw === undefined ? { outcome: "chosen", point: end } : flawed(flaw, name);
@@ -172,6 +185,7 @@ function endOf({ points, now }: DatabaseHistory, timeline: Timeline): Point | un
 function isOrigin({ origin }: Timeline, { name, timeline, time }: Point): boolean {
   if (origin === undefined) return false;
   if (origin.point !== undefined) return name === origin.point;
+  // A takeover began with live data. The backups of the earlier timeline until that moment come closest.
   return timeline?.start === origin.timeline && time <= origin.time;
 }
 
@@ -186,7 +200,10 @@ function lacks(
   );
 }
 
-/** Returns the unlisted clusters' backups that continue the end's data. A rehearsal begins with the end, or before it. */
+/**
+ * Returns the unlisted clusters' backups that continue from data newer than the end, as after a migration. A cluster
+ * that only rehearses a recovery does not count, because it begins with the end or with older data.
+ */
 function takersOf({ unlisted = [] }: DatabaseHistory, latest: Timeline, end: Point): Evidence[] {
   return lastOfEachCluster(unlisted.filter(({ kind, timeline, time }) => {
     if (kind === "marker" || timeline === undefined || timeline.start < latest.start) return false;
@@ -199,6 +216,8 @@ function takersOf({ unlisted = [] }: DatabaseHistory, latest: Timeline, end: Poi
 
 /** Returns the timelines that the applications may have used instead of the latest. */
 function rivalsOf({ own, points }: DatabaseHistory, latest: Timeline): Timeline[] {
+  // A resource knows its timeline, so it has a fork only if another is later. A new resource has only the backups to
+  // go by.
   if (own !== undefined) return own.start < latest.start ? [own] : [];
   const timelines = wentOnAfter(latest, points).flatMap(({ timeline }) => timeline ?? []);
   return [...new Map(timelines.map((each) => [each.start, each])).values()];

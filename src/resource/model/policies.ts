@@ -1,6 +1,9 @@
 /**
  * Resolves the policies of a resource from its spec, its class and the origin of its database.
  *
+ * A default must not cost data. An adopted database therefore gets the most careful defaults. The status also
+ * *remembers* protective defaults, so that changing a class from `Retain` to `Delete` endangers no existing database.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -33,6 +36,7 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
   // Ignore the class's defaults for an adopted database, because they could delete its data.
   const inherited = adopted ? undefined : object.class?.defaults;
   return {
+    // A resource that is deleted in the middle of a repoint keeps both of its databases.
     deletion: status?.internal?.repointingTo === undefined ? deletionPolicyOf(object, id) : "Retain",
     drift: spec.driftPolicy ?? status?.internal?.rememberedPolicies?.driftPolicy ?? inherited?.driftPolicy ??
       (adopted ? "Report" : "Repair"),
@@ -85,8 +89,8 @@ export function isAdopted(object: ExternalDatabase, id = object.status?.provider
 
 /**
  * Like {@linkcode isAdopted}, but also checks the database's `adopted` tag if its ID is not in the status.
- * Once the resource has taken the database over, only that tag counts: `spec.providerId` also selects among
- * the databases that can return.
+ * Once the resource has tagged the database as its own, only that tag counts, because `spec.providerId` can also
+ * select a database for an undelete.
  */
 export function wasAdopted(object: ExternalDatabase, database: Database): boolean {
   const { id, tags } = database;
@@ -138,6 +142,7 @@ export function rememberedPolicies(
 ): InternalStatus["rememberedPolicies"] {
   const deletion = defaultDeletionPolicy(object);
   const policies = { ...object.status?.internal?.rememberedPolicies };
+  // `Delete` protects nothing. The provider's own default of `Snapshot` is not a choice of the class.
   if (deletion !== "Delete" && deletion !== object.class?.providerDeletionPolicy) {
     policies.deletionPolicy = deletion;
   }

@@ -1,6 +1,10 @@
 /**
  * The `policies` tag: what a database remembers of its resource, so that it survives the loss of the cluster.
  *
+ * Suppose that someone sets `deletionPolicy: Retain` with kubectl, and the cluster is then rebuilt from manifests
+ * without that field. The new resource gets the database back, and the tag keeps it from falling back to `Delete`.
+ * The tag also has checksums of the Secrets' names, by which `choice.ts` recognizes a renamed resource.
+ *
  * The value is a list of entries, such as `deletionPolicy=Retain recoveryWindow=7d secrets=1f0c9a2e`.
  * They share one tag because a provider can limit the number of tags.
  *
@@ -36,6 +40,8 @@ function protectivePolicies(object: ExternalDatabase): Record<string, string | f
   const drift = specOf(object).driftPolicy ?? object.status?.internal?.rememberedPolicies?.driftPolicy;
   // `spec.providerId` also prevents a recreation, but only for as long as it is set.
   const { missing } = policiesOf({ ...object, spec: { ...object.spec, providerId: undefined } });
+  // Only values that keep data or prevent changes are stored, so a later resource never inherits `Delete` or
+  // `Recreate`.
   return {
     deletionPolicy: (deletion === "Retain" || deletion === "Snapshot") && deletion,
     driftPolicy: drift === "Report" && drift,
@@ -69,7 +75,8 @@ export function inheritedPolicies(
 ): InternalStatus["rememberedPolicies"] {
   const remembered = status?.internal?.rememberedPolicies;
   const policies = { ...remembered, ...taggedPolicies(database) };
-  // An inherited window does not result from this resource's spec, so it must not override that.
+  // `recoveryWindowOf` applies a remembered window while `requestedRecoveryWindow` equals the spec's value. A window
+  // from the tag belongs to the earlier resource, and must not override a window that this resource's spec sets.
   if (policies.recoveryWindow !== remembered?.recoveryWindow) delete policies.requestedRecoveryWindow;
   return policies;
 }

@@ -37,7 +37,10 @@ export function sharedSecret(object: ExternalDatabase, database: Tagged): string
   return secretNames(object).find((name) => served.includes(shortChecksum(name)));
 }
 
-/** Returns whether the database is the tenant's. One that cannot be read may be locked or retained. */
+/**
+ * Returns whether the database is the tenant's. An unreadable database may be locked or retained, and counts as such,
+ * so that it is not ruled out as the tenant's data.
+ */
 export function belongsTo(tenant: Tenant, { tags, database, recovery }: Omit<Candidate, "id">): boolean {
   return tenancyOf(tags, database === undefined || isReleased(database), tenant, recovery) !== undefined;
 }

@@ -20,6 +20,7 @@ export function requestedWindow(object: ExternalDatabase): string | undefined {
 /** Returns the shortest and the longest recovery window that the resource's class allows. */
 export function allowedWindows(object: ExternalDatabase): { readonly min: string; readonly max: string } {
   const { defaults, recoveryWindow: allowed } = object.class ?? {};
+  // If the class sets no maximum, the built-in maximum must not cut the class's own default or minimum.
   const { min = "0s", max = longest(DEFAULT_MAX, defaults?.recoveryWindow, min) } = allowed ?? {};
   return { min, max };
 }

@@ -1,5 +1,9 @@
 /**
- * The windows of the data that a restore or a move has taken out of service, and the facts that `kept_until.ts` needs.
+ * Gathers the facts from which `kept_until.ts` decides when replaced data may be purged.
+ *
+ * A restore keeps the data that it replaces, so that the restore can be undone. A move keeps the old database. Both
+ * stay for a *window*, which is the resource's recovery window, but at least a day. With deletion protection, or a
+ * deletion policy other than `Delete`, they have no window and never expire.
  *
  * @module
  */
@@ -49,6 +53,7 @@ export function replacedExpiry(
   replaced: ReplacedDatabase,
   resource: ResourceFacts,
 ): Expiry {
+  // Someone has since dropped the live database and created it again, so the replaced data may be the last good data.
   const successor = isBefore(replaced.replacedAt, recreatedAt) ? "recreatedByHand" : "inService";
   return keptUntil({ replaced, successor, resource });
 }
@@ -74,7 +79,10 @@ function isBefore(dataTime: string | undefined, recreatedAt: string | undefined)
     Date.parse(dataTime) <= Date.parse(recreatedAt);
 }
 
-/** Returns for how many more seconds a deletion must keep the database, because its replaced data goes with it. */
+/**
+ * Returns for how many more seconds a deletion must keep the database. Its purge also drops its replaced data, even
+ * on earlier servers. A deletion with `recoveryWindow: 0s` would otherwise drop data that a restore promised to keep.
+ */
 export function promisedSeconds(
   database: Database | undefined,
   leftBehind: readonly Database[] = [],

@@ -14,9 +14,9 @@ export function hasFinalizer(object: ExternalDatabase): boolean {
 /**
  * Returns whether provisioning has not started, so that no create can have been sent and the class may change.
  *
- * Adding the finalizer starts provisioning. Users can remove the finalizer, so every later status repeats the
- * fact in `status.internal.resourceUid`. Until then, the class annotation does, unless it was copied from another
- * resource into a manifest that the operator has not seen yet.
+ * Adding the finalizer starts provisioning. Users can remove the finalizer, so every later status repeats the fact in
+ * `status.internal.resourceUid`. Until that is written, the class annotation is the evidence. It counts only if the
+ * resource has conditions, because a new manifest may have copied the annotation from another resource.
  */
 export function isNew(object: ExternalDatabase): boolean {
   const { internal, providerId, className, incarnation, conditions } = object.status ?? {};

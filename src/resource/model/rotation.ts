@@ -50,8 +50,8 @@ export function needsPublicationTime(object: ExternalDatabase, record: RotationR
 
 /**
  * Returns when the overlap ends, which is the period after a rotation in which the previous database user can
- * still log in. Returns NOW if the rotation had no overlap. Editing `spec.rotation.overlap` changes the
- * length of an overlap in progress, but removing the field does not end it.
+ * still log in. Returns LONG_AGO if the rotation had no overlap. Editing `spec.rotation.overlap` changes the length
+ * of an overlap in progress, but removing the field does not end it.
  */
 export function overlapEnd(object: ExternalDatabase, record: RotationRecord): number {
   if (record.overlap === undefined) return LONG_AGO;
@@ -72,6 +72,7 @@ export function nextRotation(object: ExternalDatabase, record: RotationRecord): 
   const due = isRotationRequested(object, record)
     ? NOW
     : afterPublication(record, rotationIntervalOf(object));
+  // The next rotation changes the password of the previous login, which applications may use until the overlap ends.
   return Math.max(due, overlapEnd(object, record));
 }
 

@@ -2,6 +2,9 @@
  * Checks whether a user has skipped a database, and builds the records that outlast the `skip-database`
  * annotation.
  *
+ * A new `orders` waits if an earlier `orders` left data that it cannot get back (see `choice.ts`). A user *skips*
+ * that data to go on without it. Unless the skip is recorded, removing the annotation would bring the report back.
+ *
  * A skip is recorded in the `skipped` tag of the database that the resource got instead, and copied to
  * `status.internal.skipped`. A record is a list of checksums, separated by spaces. Each covers the skipped
  * database and the UID of its resource, so it stops matching once another resource takes over that database.
@@ -53,6 +56,7 @@ export function isNamedAmong(
   // This tag shows that a user skipped another database to get this import. The annotation may still mean
   // the other database, even if that has been dropped since.
   if (TAG.skipped in database.tags) return false;
+
   const known = [{ key: keyOf(database), ids: idsOf(database) }, ...idsByKey(earlier)];
   return entries.some((entry) => {
     const matches = known.filter(({ ids }) => hasHadId(ids, entry));

@@ -28,6 +28,8 @@ export function desiredSpec(object: ExternalDatabase): ExternalDatabaseSpec {
   const { parameters, restoreFrom } = specOf(object);
   const database = restoreFrom?.database && { namespace: object.metadata.namespace, ...restoreFrom.database };
   const stored = database ? { ...object.spec, restoreFrom: { ...restoreFrom, database } } : object.spec;
+
+  // The class's limits and tags are for databases that the operator changes.
   if (isObserveOnly(object)) return stored;
   const allowed = parameters && Object.entries(parameters).filter((entry) => mayOverride(object, entry));
   const spec = allowed ? { ...stored, parameters: Object.fromEntries(allowed) } : stored;

@@ -1,6 +1,9 @@
 /**
  * Decides who counts as the tenant that left a database behind, according to the class's `spec.recovery`.
  *
+ * A namespace's name is not enough. If team A deletes `shop` and team B creates a namespace with that name, B must
+ * not get A's data. So the cluster's ID and the namespace's UID must match, unless the class relaxes that.
+ *
  * @module
  */
 import type { ClassRecovery } from "../../api/class_schema.ts";
@@ -30,7 +33,9 @@ export function tenancyOf(
 ): "own" | "inherited" | undefined {
   const local = tags[TAG.cluster] === clusterId;
   if (local && tags[TAG.namespaceUid] === namespaceUid) return "own";
+  // `spec.recovery` covers only a namespace with the same name, and never one that lost the database (see `lostByTag`).
   if (tags[TAG.namespace] !== namespace || (local && wasLostBy(tags, namespaceUid))) return undefined;
+  // The namespace was re-created, and the administrator trusts its name.
   if (local && released && recovery.namespaceMatch === "Name") return "own";
   return isInherited(tags, clusterId, recovery) ? "inherited" : undefined;
 }
@@ -39,6 +44,7 @@ export function tenancyOf(
 export function isInherited(tags: Tags, clusterId: string, recovery: ClassRecovery = {}): boolean {
   const cluster = tags[TAG.cluster] ?? "";
   return (recovery.previousClusters?.includes(cluster) ?? false) &&
+    // A rebuilt cluster can list its own ID. `tenancyOf` then recognizes the loser by the namespace's UID instead.
     (cluster === clusterId || !wasLostBy(tags, clusterId));
 }
 
@@ -48,12 +54,14 @@ export function wasLostBy(tags: Tags, id = ""): boolean {
 }
 
 /**
- * Returns the tag that keeps the cluster which loses a database from taking it back. Two clusters can have the
- * same ID, and then differ only in the UID of the namespace.
+ * Returns the tag that keeps the cluster which loses a database from taking it back. Otherwise, two running clusters
+ * that list each other could take it in turns. Two clusters can have the same ID, and then differ only in the UID of
+ * the namespace.
  */
 export function lostByTag(tags: Tags, clusterId: string, inherited: boolean): Record<string, string> {
   const { [TAG.cluster]: cluster = clusterId, [TAG.namespaceUid]: namespaceUid, [TAG.lostBy]: earlier } =
     tags;
+  // The database stays in its cluster, as in an ordinary undelete.
   if (cluster === clusterId && !inherited) return {};
   const loser = cluster === clusterId ? namespaceUid : cluster;
   if (loser === undefined || wasLostBy(tags, loser)) return {};

@@ -64,19 +64,19 @@ export const RETRY_MS = 10_000;
 export type AttemptFailure = "refused" | "failed" | "interrupted";
 
 /**
- * The one rule for retries. A person who ran a command is told of a failure at once, whereas a copy is desired state
- * that nobody may be watching. The provider ends a move whose writers were stopped, whatever this returns.
- * Scheduled work never waits in a queue: it ends, and becomes due again after a backoff.
+ * Returns whether another attempt follows. A failed Job is retried only for a copy, which may be running unattended.
+ * A person who ran a command is told of the failure at once instead. A scheduled backup or trial ends, and becomes
+ * due again after a backoff. The provider ends a move whose writers were stopped, whatever this returns.
  */
 export function mayRetry({ kind, failures }: AcceptedTransfer, failure: AttemptFailure): boolean {
   if (isScheduled(kind) || failures + 1 >= MAX_ATTEMPTS) return false;
   return failure === "interrupted" || (failure === "failed" && kind === "Copy");
 }
 
-/** How often one due backup gives way to short lock waits or to a requested backup. */
+/** After this many cancellations, a due backup no longer gives way to a requested backup or to short lock waits. */
 const MAX_CANCELED_BACKUPS = 3;
 
-/** Returns whether the scheduled backup that is due still gives way to those. Without a limit, it might never finish. */
+/** Returns whether the due scheduled backup still gives way. Without a limit, it might never finish. */
 export function backupGivesWay({ status }: ExternalDatabase): boolean {
   return (status?.internal?.canceledBackups ?? 0) < MAX_CANCELED_BACKUPS;
 }
@@ -97,7 +97,10 @@ export function requestDeadline(object: ExternalDatabase, kind: TransferKind): n
   return request === undefined ? NEVER : Date.parse(request.time) + JOB_DEADLINE_MS;
 }
 
-/** Returns the ID of the annotation's request, valid or not, unless it was made for an earlier resource. */
+/**
+ * Returns the ID of the annotation's request. An invalid request has an ID too, so that the status can refuse it. A
+ * request with another UID was made for an earlier resource, as in a manifest from a backup, and is ignored.
+ */
 export function currentRequestId(object: ExternalDatabase): string | undefined {
   const annotation = object.metadata.annotations?.[ANNOTATION.transfer];
   if (annotation === undefined) return undefined;

@@ -1,6 +1,9 @@
 /**
  * The limits on the Jobs of one server. A *turn* is the right to run one Job.
  *
+ * A Job can dump or load a whole database on a server that tenants share, so only a few run at once. The turn that a
+ * resource holds follows from its status and its running operation.
+ *
  * @module
  */
 import type { ExternalDatabase } from "../../api/schema.ts";
@@ -25,6 +28,7 @@ export interface Turn {
 
 /** Returns the turn that an accepted transfer needs. */
 export function turnFor({ metadata }: ExternalDatabase, { kind, source, target }: OpenTransfer): Turn {
+  // A backup is read from the bucket, so it puts no load on the server that it came from.
   const databases = source.backup === undefined ? [source.providerId, target] : [target];
   return { kind, namespace: metadata.namespace, servers: databases.map(serverOf) };
 }
@@ -34,7 +38,10 @@ export function scheduledTurn({ metadata, status }: ExternalDatabase, kind: Tran
   return { kind, namespace: metadata.namespace, servers: [serverOf(status?.providerId ?? "")] };
 }
 
-/** Returns the turn that a resource holds. It takes that with its running `operation`, before any status says so. */
+/**
+ * Returns the turn that a resource holds. The turn counts as soon as the `operation` that takes it runs. Otherwise,
+ * another resource could take the same turn before the status is written.
+ */
 export function heldTurn(
   object: ExternalDatabase,
   operation: Operation | undefined,
@@ -42,11 +49,15 @@ export function heldTurn(
 ): Turn | undefined {
   const transfer = openTransfer(object);
   if (transfer === undefined) {
+    // An endpoint rules out a copy. Without a request either, the resource is accepting a scheduled backup or trial.
     const isScheduling = operation === "acceptTransfer" && object.status?.endpoint !== undefined &&
       !isUnanswered(object);
-    // The kind is not known yet, and a trial excludes the most.
+    // The kind is not known yet. Assume a trial, which has the stricter limit.
     return isScheduling ? scheduledTurn(object, "Trial") : undefined;
   }
+
+  // A scheduled transfer takes its turn when it is accepted, and any other when its Job is prepared. The time limits
+  // keep a status that no longer advances from holding a turn forever.
   const phaseMs = wallNow - phaseTime(transfer);
   const hasJob = ["Preparing", "Starting", "Stopping", "Filling"].includes(transfer.phase) &&
     phaseMs <= JOB_DEADLINE_MS;
@@ -66,7 +77,7 @@ export function isTurnFree(
     const others = taken.filter(({ servers }) => servers.includes(server));
     if (!hasRoom(turn, others)) return false;
     if (!isScheduled(turn.kind)) return true;
-    // After the loss of a server, the applications that are still down come first.
+    // After the loss of a server, a recovered database's backup waits for the databases that are still down.
     if (isNewlyRecovered(object, wallNow) && others.some(({ kind }) => kind === "Recovery")) return false;
     return hasScheduledRoom(turn, others.filter(({ kind }) => isScheduled(kind)));
   });

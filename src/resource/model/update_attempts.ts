@@ -1,6 +1,9 @@
 /**
  * Limits updates that the provider accepts but does not apply. Attempts are counted per field.
  *
+ * For example, a cloud accepts an upgrade and then rolls it back. The database still differs from the spec, so the
+ * operator would send the upgrade forever. If a change is *disruptive*, each attempt can also interrupt the service.
+ *
  * @module
  */
 import type { ExternalDatabaseSpec, UpdateAttempt } from "../../api/schema.ts";
@@ -31,10 +34,12 @@ export function permittedChange(
   const { acceptedUpdates } = ctx.backoff;
   const { observation } = ctx.cache;
   const { disruptive = [] } = observation?.kind === "present" ? observation.database.updates ?? {} : {};
+
   const sent: Record<string, unknown> = {};
   let retryInMs: number | undefined;
   for (const [field, value] of changedFields(change)) {
     const known = ctx.log.updateAttempts.find((r) => r.field === field && r.desired === desiredText(value));
+    // A disruptive change has been tried. Only a user's request repeats it, and only once.
     if (known && disruptive.includes(field) && !(retryRequested && acceptedUpdates === 0)) continue;
     const left = known === undefined || known.attempts < MAX_UPDATE_ATTEMPTS ||
         (retryRequested && acceptedUpdates < MAX_UPDATE_ATTEMPTS)
@@ -59,10 +64,14 @@ export function openAttempts(
   time?: string,
 ): readonly UpdateAttempt[] {
   if (attempts.length === 0 && time === undefined) return attempts;
+
+  // `change` is what must still be sent. `unapplied` also has the changes that are pending at the provider.
   const { change, fields } = driftOf(spec, database);
   const unapplied: Readonly<Record<string, unknown>> = {
     ...driftOf(spec, { ...database, updates: undefined }).change,
   };
+
+  // A disruptive field that needs no request is either pending, in progress or done.
   const running = (database.updates?.disruptive ?? []).filter((field) => !(field in change)).flatMap(
     (field) => {
       const known = attempts.find((r) => r.field === field);
@@ -72,6 +81,7 @@ export function openAttempts(
           : [];
       }
       const { failure: _, ...attempt } = known;
+      // The update is done only when the database is available again and the field matches the spec.
       return database.state !== "Available" || fields.includes(field) ? [attempt] : [];
     },
   );

@@ -121,6 +121,7 @@ export function secretNames(object: ExternalDatabase): string[] {
  * same when the connection Secret is renamed, or the resource is restored from a backup with a new UID.
  */
 export function pendingSecretName({ metadata: { name } }: ExternalDatabase, user?: string): string {
+  // The cut leaves room for the suffix. It can end at a dot, and a Kubernetes name cannot contain ".-".
   return `${name.slice(0, 230).replace(/\.$/, "")}-pending-${checksum(`${name}/${user ?? ""}`).slice(0, 10)}`;
 }
 

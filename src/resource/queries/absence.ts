@@ -1,6 +1,9 @@
 /**
  * Decides whether a missing database is really gone. Recreation and finalizer removal both depend on this.
  *
+ * A provider also says "not found" if its reads lag, or if the credentials lead to another account. Believing that too
+ * early would create a duplicate, or remove the finalizer while the database still runs.
+ *
  * @module
  */
 import { LONG_AGO, NEVER, NOW } from "../../util/clock.ts";
@@ -52,6 +55,7 @@ export function doubtOf(ctx: Context): Doubt | undefined {
   const unexpected = id !== undefined && !isDeleteRequested(ctx);
 
   const unread = id !== undefined && (observationOf(ctx)?.kind !== "absent" || cache.invalid);
+  // A "not found" from before a change of account, or from during a mass disappearance, proves nothing now.
   const outdated = (account !== undefined && absentAt < view.accountSince) ||
     (unexpected && absentAt < view.breakerClosedAt);
   if (unread || outdated || lookup === undefined || lookedUpAt < absentAt) {
@@ -60,6 +64,7 @@ export function doubtOf(ctx: Context): Doubt | undefined {
   if (lookup.found.some((d) => d.id === id || wasJustDeleted(ctx, d.id))) {
     return { kind: "listed", recheckAt: nextPollAt(ctx, lookedUpAt) };
   }
+
   const windowEnd = absenceConsistentAt(ctx);
   if (lookedUpAt < windowEnd) return { kind: "consistencyWindow", recheckAt: nextLookupAt(ctx, windowEnd) };
   if (wasDeletedOnServer(ctx)) return undefined;
@@ -75,6 +80,7 @@ function lossDoubt({ object, cache, view }: Context, absentAt: number): Doubt | 
   if (unconfirmed && (isTerminating(object) ? view.breakerOpen : view.heldByBreaker)) {
     return { kind: "circuitBreaker", recheckAt: NEVER };
   }
+
   const missingSince = Math.max(cache.phaseSince, view.accountSince);
   const graceEnd = missingSince + view.missingGraceMs;
   if (absentAt < graceEnd) {

@@ -2,6 +2,9 @@
  * Determines whether a response came from the provider account that holds the database. The credentials can
  * switch to another account at any time.
  *
+ * In the wrong account, every database seems to be missing, and the operator would create duplicates there. So the
+ * operator trusts "not found" only if the credentials were verified both before and after the request.
+ *
  * @module
  */
 import { serverOf } from "../../api/provider_id.ts";
@@ -54,6 +57,8 @@ export function isAccountConfirmed(view: View, account: string | undefined, at: 
 export function isCreatedElsewhere({ log: { unrecorded, uncertainSince }, view }: Context): boolean {
   if (unrecorded === undefined || !isOtherAccount(view, unrecorded.account)) return false;
   const previous = view.previousAccount;
+  // The create went to the earlier account if the database was seen there, or if the credentials still led there after
+  // the request had ended.
   return unrecorded.seen || (previous?.account === unrecorded.account && previous.sentAt >= uncertainSince);
 }
 

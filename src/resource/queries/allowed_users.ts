@@ -32,12 +32,14 @@ export function isUserAllowed(ctx: Context): boolean {
   const refused = refusedUsers(ctx);
   if (refused.includes(user)) return false;
 
-  // A revoked user counts until its sessions have ended. Otherwise, a tenant could gain connections by delaying that.
+  // A login is revoked if its user has left the spec or has another access. It counts until its sessions have ended, or
+  // a tenant could gain connections by delaying that end. A user that already has its login does not wait.
   const revoked = new Set<string>();
   for (const login of presentDatabase(ctx)?.access?.logins ?? []) {
     if (login.access !== grantedAccess(object, login.user)) revoked.add(`${login.user}/${login.access}`);
     else if (login.user === user) return true;
   }
+  // The first test is for a lowered limit, which the existing users alone can exceed.
   return revoked.size === 0 || usersOf(object).length - refused.length + revoked.size <= maxUsers(ctx);
 }
 

@@ -18,7 +18,7 @@ import { fromWallTime } from "./deadlines.ts";
 /** The wait after a new database's first backup, in milliseconds. Its tables usually arrive within that time. */
 const FIRST_EMPTY_WAIT_MS = 3_600_000;
 
-/** How long a dump that has given way leaves to a migration's other statements, in milliseconds, for each time. */
+/** How much each canceled dump adds to the wait in {@linkcode migrationWaitEndsAt}, in milliseconds. */
 const MIGRATION_WAIT_MS = 30_000;
 
 /** Returns when a backup is due. Requested backups have no effect on that. */
@@ -31,24 +31,34 @@ export function backupDueAt(
   if (last === undefined) return NOW;
   const { wallNow } = ctx.view;
   const dataTime = Date.parse(last.dataTime);
-  // After a migration away and back, the other cluster has later backups than this one.
+
+  // In three cases, the last backup no longer matches the data, so the next backup is due at once. First, the database
+  // went to another cluster and came back, and only the other cluster has backed up the time in between.
   const hasMigrated = last.database.tags[TAG.lostBy] !== database.tags[TAG.lostBy];
-  // A failed or canceled restore must not count: its backup would have the damage, and become `backup/latest`.
+  // Second, a transfer has replaced the data. A failed or canceled restore must not count: the new backup would have
+  // the damage that the user wanted to undo, and become `backup/latest`.
   const isReplaced = last.database.generation < committedGeneration(database.transfers);
+  // Third, the generation has fallen, so the server has gone back to an earlier time.
   const isRolledBack = last.database.generation > (database.transfers?.generation ?? 0);
   if (hasMigrated || isReplaced || isRolledBack) {
-    // While the clock is behind that backup, no other would become the newest, and they would never stop.
+    // If the last backup is dated in the future, no new backup would count as newer, and backups would never stop.
     return dataTime > wallNow ? fromWallTime(ctx, dataTime) : NOW;
   }
+
   // If the Job's clock is behind, `dataTime` alone would make the backup due again. The ID has the operator's time.
   const began = timeInBackupId(last.id);
   const takenAt = Math.max(dataTime, hasPassed(began, wallNow) ? Date.parse(began) : LONG_AGO);
   const regularAt = anchored(takenAt + settings.intervalMs, settings.intervalMs, settings);
+  // A new database is often backed up before it has tables. Its first data must not wait a whole interval.
+  // `emptyStreak` counts the empty backups in a row, so the wait doubles while the database stays empty.
   if (last.emptyStreak === undefined || hasScheduledData) return fromWallTime(ctx, regularAt);
   return fromWallTime(ctx, Math.min(regularAt, takenAt + FIRST_EMPTY_WAIT_MS * 2 ** (last.emptyStreak - 1)));
 }
 
-/** Returns until when the next backup must wait because a dump has given way to lock waits. */
+/**
+ * Returns until when the next backup must wait because a dump was canceled for blocking a schema migration. A new dump
+ * would otherwise block the migration's next statement.
+ */
 export function migrationWaitEndsAt({ object, backoff }: Context, { intervalMs }: BackupSettings): number {
   const times = object.status?.internal?.canceledBackups ?? 0;
   return times === 0 ? LONG_AGO : backoff.gaveWayAt + Math.min(times * MIGRATION_WAIT_MS, intervalMs);
@@ -59,9 +69,11 @@ export function trialDueAt(ctx: Context, facts: BackupFacts, settings: BackupSet
   const { newest, lastTried, lastFullyTried, trialKind } = facts;
   if (newest === undefined || trialKind === undefined) return NEVER;
   const { intervalMs, verifyIntervalMs } = settings;
-  // An earlier trial says nothing about a backup that needs more from the class.
+
+  // An earlier trial says nothing about a backup with other needs, such as an extension from the class's template.
   const needsMore = newest.obstacle !== undefined || newest.prerequisites !== lastTried?.prerequisites;
   if (needsMore && newest.trial === undefined) return fromWallTime(ctx, Date.parse(newest.dataTime));
+
   const dueAfter = (last: TriedBackup | undefined) => {
     const isUnproven = last === undefined || !hasPassed(last.trial.time, ctx.view.wallNow) ||
       (!isVerified(last) && last !== newest);
@@ -85,6 +97,7 @@ export function diskFullWaitEndsAt(
 ): number {
   const { diskFull } = ctx.object.status?.internal ?? {};
   if (diskFull === undefined || !hasPassed(diskFull.time, ctx.view.wallNow)) return LONG_AGO;
+  // A schema trial loads no rows, so it needs little disk.
   if (diskFull.trial === "Full" && trialKind === "Schema") return LONG_AGO;
   return fromWallTime(ctx, Date.parse(diskFull.time) + settings.verifyIntervalMs);
 }

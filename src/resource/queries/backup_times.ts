@@ -29,6 +29,7 @@ export function backupTimes(ctx: Context): BackupTimes | undefined {
   const { object, view: { backups, wallNow } } = ctx;
   if (whyUnwanted(object) !== undefined) return undefined;
   const backedUpAt = lastBackupAt(ctx);
+  // If an administrator removes the class's backups, the times are still reported, so that the alert fires.
   const isExpected = backups !== undefined && object.status?.endpoint !== undefined && !isTerminating(object);
   if (!isExpected && backedUpAt === undefined) return undefined;
   const own = listedBackups(ctx);
@@ -38,6 +39,7 @@ export function backupTimes(ctx: Context): BackupTimes | undefined {
       hasPassed(time, wallNow)
     ),
     emptyAt: own.findLast(({ empty }) => empty)?.dataTime,
+    // The alert about missing trials must not fire for a database whose backups the operator never tries.
     getsTrials: isExpected && backups.settings.verifyIntervalMs > 0 && !specOf(object).paused &&
       !own.at(-1)?.empty && !backupFacts(ctx)?.newest?.obstacle?.needsAdministrator,
   };
@@ -58,7 +60,10 @@ export function lastBackupIn(
   return last?.dataTime ?? status.internal?.lastBackupAt;
 }
 
-/** Returns the current database's backups, oldest first. */
+/**
+ * Returns the backups in the current database's history, oldest first. A backup that a wrong clock has dated in the
+ * future is left out, because it would hide that backups have stopped.
+ */
 function listedBackups({ object, view }: Pick<Context, "object" | "view">) {
   return pointsByPlace(object.status).backups.filter((backup) =>
     !backup.otherTimeline && isOfCurrentDatabase(backup, object) && hasPassed(backup.dataTime, view.wallNow)

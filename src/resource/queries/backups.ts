@@ -1,6 +1,10 @@
 /**
  * Finds a resource's backups in what is known of its class's bucket.
  *
+ * The bucket files backups by namespace and name. The folder of `orders` can thus also hold backups of an earlier
+ * `orders`, even another tenant's. `backupsOf` keeps what the tenant may restore, and the status lists these backups.
+ * `ownBackups` keeps only the current database's, so that older backups cannot make a new database seem protected.
+ *
  * @module
  */
 import {
@@ -81,6 +85,8 @@ export function backupsOf(ctx: Context, series = ctx.view.backups?.series): Back
   const { object: { metadata: { namespace, uid } }, resource, view } = ctx;
   const all = series?.flatMap(({ backups }) => backups);
   if (all === undefined || all.length === 0) return all;
+
+  // A re-created namespace has a new UID, and is by default another tenant. See `isBackupOf` for the use of `known`.
   const known = [presentDatabase(ctx) ?? [], all.map(({ database }) => database)].flat();
   // After a restart, the tags save a read of the namespace.
   const namespaceUid = resource.namespaceUid ??
@@ -196,6 +202,7 @@ function asListedPoint(
   isOfOtherTimeline: boolean,
 ): ListedPoint {
   const { id, database, dataTime, digests, trial } = backup;
+  // A requested backup beyond the limit expires at LONG_AGO, which is not a date that the status can show.
   const expiresAt = Math.max(outlook?.expiresAt ?? NEVER, Date.parse(dataTime));
   return {
     name: BACKUP_PREFIX + id,
@@ -216,7 +223,11 @@ function asListedPoint(
   };
 }
 
-/** Returns the backups outside the history of the resource's timeline or, for another database, of its latest. */
+/**
+ * Returns the backups outside the history of the resource's timeline or, for another database, of its latest. For
+ * example, `orders` was recovered from Monday's backup. The lost database's backup from Tuesday then has rows that the
+ * recovered database never had.
+ */
 function ofOtherTimelines(ctx: Context, backups: readonly Backup[]): Backup[] {
   return [...Map.groupBy(backups, ({ databaseKey }) => databaseKey)].flatMap(([key, group]) => {
     const timeline = key === ownKeyOf(ctx)
@@ -234,9 +245,11 @@ function isSweptHere(
   { id, cluster, series, databaseKey, database }: Backup,
 ): boolean {
   if (cluster !== view.clusterId || database.tags[TAG.className] !== view.class.name) return false;
+  // Backups expire only if a server still has their database, or if a marker says that the operator purged it.
   if (view.isHeld?.(databaseKey)) return true;
   if (view.backups?.series?.some((each) => each.series === series && each.ended !== undefined)) return true;
-  // The backups of a lost database stay. Until every server has been read, the status keeps its answer.
+  // Otherwise, the database is lost, and its backups may be the last copy. An unread server may still have the
+  // database, so the status keeps its earlier answer until every server has been read.
   const stored = object.status?.restorePoints?.find(({ name }) => name === BACKUP_PREFIX + id);
   return view.predecessors === undefined && stored?.expiresAt !== undefined;
 }
@@ -260,6 +273,7 @@ function outlooksOf(ctx: Context, backups: readonly Backup[]): Map<Backup, Outlo
       now: view.wallNow,
       settings,
       database: key === ownKey ? presentDatabase(ctx) : undefined,
+      // The last good backups stay at any age, unless the user turned backups off or an earlier database was purged.
       keepsLast: key === ownKey ? backupPolicyOf(object) === "Scheduled" : ended.length === 0,
       ended,
     };
@@ -281,7 +295,10 @@ function outlooksUnder(retention: Retention, backups: readonly Backup[]): [Backu
   });
 }
 
-/** Returns whether dropping the database must wait for the bucket, which may need an end marker. */
+/**
+ * Returns whether dropping the database must wait until the bucket works. The *end marker* says that the drop was
+ * deliberate. Without it, the database would seem lost, and the next resource with its name would await a recovery.
+ */
 export function awaitsEndMarker({ object, view: { backups } }: Context): boolean {
   if (backups === undefined) return false;
   if (backups.series === undefined) return true;

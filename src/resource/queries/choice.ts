@@ -1,6 +1,9 @@
 /**
  * Gathers the input of `chooseDatabase` from the statechart's context.
  *
+ * A new `orders` must not start empty while the data of an earlier `orders` is on a server or in the bucket. So the
+ * input has that data, and also says whether the servers and the bucket have been read. See `model/choice.ts`.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -26,7 +29,8 @@ export function choiceOf(ctx: Context): Choice | undefined {
 export function situationOf(ctx: Context): Situation {
   const { object, view } = ctx;
   const { predecessors, partialPredecessors, backups } = view;
-  // An unlisted cluster's younger database, such as that of staging, is not one that the resource has missed.
+  // A cluster outside `previousClusters`, such as staging, can back up its own `orders` to the same bucket. If its
+  // backups began after this resource's database was created, they are not data that this resource has missed.
   const unended = backups?.unended?.filter((each) =>
     isTrusted(each) || object.status?.providerId === undefined || predates(each, presentDatabase(ctx))
   );
@@ -67,6 +71,7 @@ function readingOf(isRead: boolean, hasFailed: boolean): Reading {
 function isLost(view: View, backedUp: LostDatabase): boolean {
   const { id, databaseKey, newest, isForeign } = backedUp;
   if (!view.isHeld?.(databaseKey)) return true;
+  // Only a readable backup from this or a previous cluster can show that the database on the server is outdated.
   if (newest === undefined || isForeign || !isGone(view, id)) return false;
   const held = (view.predecessors ?? []).flatMap(({ database }) => database ?? [])
     .filter((each) => isSameDatabase(firstIdOf(each), firstIdOf(backedUp)));

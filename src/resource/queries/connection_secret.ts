@@ -2,6 +2,12 @@
  * Determines whether a resource needs a connection Secret, and whether that Secret is up to date. Each query
  * refers to the Secret in `ctx.secret`.
  *
+ * A Secret and a database cannot change in one transaction. So a new password is first saved in a *pending* Secret,
+ * where it survives a crash. It is then *applied* at the provider, and only then *published* in the connection Secret.
+ * A password's random ID, its *revision*, shows how far it has come. The status keeps the applied revision in a
+ * *binding*. The main user has `user === undefined`. A rotation with an *overlap* switches between a user's first and
+ * *alternate* login, so that the old password works until applications have the new one.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -63,14 +69,19 @@ export function needsSecret(ctx: Context): boolean | undefined {
   if (isObserveOnly(object)) return false;
   if ((secretRef(object, user) ?? passwordSourceOf(object, user)) !== undefined) return true;
   if (user !== undefined) return false;
+
   const database = presentDatabase(ctx);
   const binding = object.status?.binding;
   // Resetting the password of a database that was created by hand would lock out its clients. On a database server,
   // such a database gets a login of its own instead.
   const hasOwnLogin = database?.handmade || database?.tags[TAG.provisioned];
   if (isAdopted(object) && binding?.id === undefined && !hasOwnLogin) return false;
+
+  // Nobody asked for a Secret, so the provider's default decides.
   if (ctx.view.provider === undefined) return undefined;
   const passwords = passwordSupport(ctx);
+  // A Secret exists, but the provider no longer sets passwords by default. Unless the provider has taken over this
+  // database's password, the Secret may still work, and must not be removed.
   if (passwords === undefined && binding !== undefined && !database?.configuration?.managedPassword) {
     return undefined;
   }
@@ -124,12 +135,14 @@ function isForDatabase(ctx: Context, secret: OwnSecret): boolean {
  */
 export function isReusable(ctx: Context, secret: OwnSecret, own = true): boolean {
   if (secret.access !== grantedAccess(ctx.object, ctx.secret.user)) return false;
+  // A move or a recovery changes the database's ID, and the Secret can still name an earlier ID.
   if (own && hasHadId({ providerId: ctx.object.status?.providerId }, secret.providerId)) return true;
   if (hasFormerId(presentDatabase(ctx), secret.providerId)) return true;
   return isForDatabase(ctx, secret) ||
     (own && (!ctx.object.status?.adopted || secret.providerId === undefined));
 }
 
+/** Returns the Secret if its password is usable. It has no revision if someone has edited or removed the password. */
 function intact(ctx: Context, { observed }: SecretReader["published"]): OwnSecret | undefined {
   return observed?.kind === "ours" && observed.revision !== undefined && isReusable(ctx, observed)
     ? observed
@@ -201,10 +214,15 @@ export function isSecretInSync(ctx: Context): boolean {
   if (ctx.view.provider === undefined || ctx.view.now >= sourceDueAt(ctx)) return false;
   const secret = publishedSecret(ctx);
   const pending = pendingSecret(ctx);
+
+  // The pending password is ready to be published, or a leftover pending Secret must be removed.
   if (pending ? isPublishable(ctx, pending) : ctx.secret.pending.observed?.kind === "ours") return false;
+  // Nothing can be published until the user supplies the password, or the provider applies the pending password.
   if (secret === undefined) return awaitsSource(ctx) || (pending !== undefined && !isMisnamed(ctx));
   if (secret.next !== pending?.revision || secret.providerId !== ctx.object.status?.providerId) return false;
   if (ctx.view.now >= rotationDueAt(ctx) || isPublicationUnrecorded(ctx)) return false;
+
+  // Never overwrite a Secret with incomplete details.
   const facts = desiredDetails(ctx, secret);
   return !isComplete(facts) || (!hasWrongDetails(secret, facts) &&
     secret.extras === extrasVersion(secretRef(ctx.object, ctx.secret.user), facts));
@@ -249,6 +267,7 @@ export function appliedRevision(ctx: Context): string | undefined {
   return secret === undefined || enabledLogin(ctx, secret.alternate) ? revision : undefined;
 }
 
+/** Prefers what this process has set. After a restart, the status counts, unless the server has refused a login. */
 function acceptedRevision(ctx: Context): string | undefined {
   const { status } = ctx.object;
   const id = status?.providerId;
@@ -276,6 +295,7 @@ export function secretProblem(ctx: Context, wasReady: boolean): string | undefin
   if (present && !isComplete(databaseDetails(ctx))) {
     return `Waiting for the provider to report the endpoint and username for connection Secret "${name}".`;
   }
+
   const applying = `Applying the password for connection Secret "${name}" to the database.`;
   const secret = publishedSecret(ctx);
   if (secret === undefined) return pendingSecret(ctx) ? applying : `Writing connection Secret "${name}".`;
@@ -287,6 +307,7 @@ export function secretProblem(ctx: Context, wasReady: boolean): string | undefin
 function isAboutToChange(ctx: Context, secret: OwnSecret): boolean {
   const { object, view } = ctx;
   if (view.provider === undefined || hasWrongDetails(secret, desiredDetails(ctx, secret))) return true;
+  // A request never rotates a password that the user supplies.
   if (passwordSourceOf(object, ctx.secret.user) !== undefined) return false;
   return isRotationRequested(object, secret) && view.now >= rotationDueAt(ctx) &&
     specOf(object).rotation?.overlap === undefined;
@@ -305,12 +326,14 @@ function hasWorkingPassword(ctx: Context, secret: OwnSecret, wasReady: boolean):
 export function bindingStatus(ctx: Context): Binding | undefined {
   const { secret: { published: { observed: secret }, user }, object } = ctx;
   const before = bindingOf(object, user);
+  // `unasked` means that the operator has deleted the Secret, because the resource no longer needs it.
   if (secret?.kind === "unasked") return undefined;
   const ours = secret?.kind === "ours" ? secret : undefined;
   const name = ours?.name ?? before?.name ?? (pendingSecret(ctx) && secretName(object, user));
   if (name === undefined) return undefined;
   // A refused user can have a Secret from before a recovery, which no longer works.
   if (user !== undefined && refusedUsers(ctx).includes(user)) return { name };
+
   const revision = appliedRevision(ctx);
   const id = revision === undefined ? before?.id : object.status?.providerId;
   return {
@@ -356,11 +379,13 @@ export function secretWriteDueAt(ctx: Context): number {
   if (isObserveOnly(object)) return NEVER; // Leave any Secret alone: it may hold the only copy of the password.
   // Wait until the database has been read, because its settings can determine whether a Secret is needed.
   if (object.status?.providerId !== undefined && presentDatabase(ctx) === undefined) return NEVER;
+
   if (needsSecret(ctx) === false) {
     if (secret.user !== undefined) return NEVER; // See `revokeDueAt`.
     const published = object.status?.binding !== undefined && secret.published.observed?.kind !== "unasked";
     return published || hasObsoleteSecret(ctx) ? NOW : NEVER;
   }
+
   if (boundDatabase(ctx) === undefined) return NEVER;
   // A user has requested a reconcile, and no watch reports changes to the Secret. The write operation reads
   // the Secret first, so it finds a deletion or an edit.
@@ -390,7 +415,9 @@ export function passwordDueAt(ctx: Context): number {
   const provisional = ctx.secret.password?.provisional;
   const applied = appliedRevision(ctx) === desiredRevision(ctx);
   if (isPasswordPending(ctx) || (applied && !provisional)) return NEVER;
+  // Write the Secrets first, so that a crash cannot lose a password that the database already has.
   if (!isSecretInSync(ctx) || !isComplete(databaseDetails(ctx))) return NEVER;
+
   // Wait until no delayed earlier request can overwrite the password. Just after an operator restart, the
   // first password for each database user is sent at once and marked `provisional`. It is sent again once the
   // previous process's requests can no longer take effect.

@@ -98,6 +98,7 @@ export function nextPollAt({ cache }: Context, last = cache.readAt, minMs = 500)
  */
 export function nextIdleReadAt(ctx: Context): number {
   if (pollMs(ctx) >= ctx.view.pollMs) return NEVER;
+  // After a failed read, the backoff alone times the retry.
   return ctx.backoff.failures.observe ? NOW : ctx.cache.lastReadAt + pollMs(ctx);
 }
 
@@ -112,6 +113,7 @@ export function unreadAt(ctx: Context, periodMs = pollMs(ctx)): number {
  */
 export function consistentAt({ resource, log, view }: Context): number {
   const windowMs = consistencyWindowMs(view);
+  // The previous leader, or another process that wrote to the resource, may have sent a create that the log lacks.
   const otherProcess = resource.seenSinceNew ? LONG_AGO : Math.max(
     inheritedEffectsEndAt(view) + (view.provider?.readLagMs ?? 0),
     (resource.foreignWrite?.at ?? LONG_AGO) + windowMs,

@@ -1,6 +1,9 @@
 /**
  * Determines which database a resource without a recorded ID should get.
  *
+ * A status without an ID does not prove that there is no database. The response to a create may have been lost, or
+ * someone may have erased the status. The operator finds such a database by its tags instead of creating a duplicate.
+ *
  * @module
  */
 import type { Database } from "../../providers/provider.ts";
@@ -20,7 +23,11 @@ export function adoptionTarget(ctx: Context): string | undefined {
   return object.status?.providerId ?? requestedId(object) ?? undeleteTarget(ctx)?.id;
 }
 
-/** Returns whether the operator has already sent the request that tags the database to adopt. */
+/**
+ * Returns whether the operator has already sent the request that tags the database to adopt. Before its first request,
+ * an adoption waits until any earlier create would be visible. A retry need not wait again, unless a create may have
+ * been sent since.
+ */
 export function isAdoptionStarted(ctx: Context): boolean {
   const last = ctx.log.last((e) => e.kind === "create" || (e.kind === "adopt" && e.outcome !== "refused"));
   return last?.kind === "adopt" && last.id === adoptionTarget(ctx) && last.at >= ctx.log.uncertainSince;

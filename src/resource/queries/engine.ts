@@ -1,6 +1,8 @@
 /**
  * Keeps a new resource out of a class that lacks its engine, and finds the classes that have it.
  *
+ * Adding the finalizer pins a resource to its class. Until then, a user can still correct `spec.className`.
+ *
  * @module
  */
 import { canonicalEngine } from "../../api/engines.ts";
@@ -37,6 +39,7 @@ export function missingEngine(ctx: Context): ConditionValue | undefined {
   );
 }
 
+/** Suggests only the classes that the resource's namespace is known to be allowed to use. */
 function classAdvice({ view, resource: { namespaceLabels: labels } }: Context): string {
   const names = (view.classesWithEngine?.() ?? [])
     .filter(({ allowed }) =>

@@ -4,6 +4,9 @@
  * The provider reports the enabled logins, and the spec and Secrets name those in use, so no other state is
  * needed.
  *
+ * A user can have two logins. A rotation with `rotation.overlap` switches the Secret to the other login, and the
+ * previous login keeps working until the overlap ends. Disabling it earlier could lock out running applications.
+ *
  * @module
  */
 import type { EnabledLogin } from "../../providers/provider.ts";
@@ -39,6 +42,7 @@ export function disableDueAt(ctx: Context): number {
   const secret = publishedSecret(ctx);
   if (secret?.providerId !== database.id || secret.next !== undefined) return NEVER;
   if (secret.revision !== appliedRevision(ctx)) return NEVER;
+  // A delayed request to set a password could enable the login again, so also wait until none can take effect.
   return Math.max(updateSettlesAt(ctx), fromWallTime(ctx, overlapEnd(ctx.object, secret)));
 }
 

@@ -1,6 +1,9 @@
 /**
  * Decides whether a resource has lost its database together with a server, so that only a recovery brings it back.
  *
+ * A recovery loses the writes since its restore point, so a server that is merely down must not count as lost. A server
+ * is *gone* only if an administrator has removed it from the class, or another server has replaced it.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -35,6 +38,7 @@ export function isLostWithServer(ctx: Context): boolean {
 export function isLostWithRecord(ctx: Context): boolean {
   const id = ctx.object.status?.providerId;
   if (id === undefined || !lacksRecord(ctx) || !mayBeRecovered(ctx)) return false;
+  // A failing server may only seem to lack the database.
   return ctx.view.servers?.some(({ identity, problem }) => identity === serverOf(id) && !problem) === true;
 }
 
@@ -47,6 +51,7 @@ function lacksRecord(ctx: Context): boolean {
 }
 
 function mayBeRecovered({ object, view }: Context): boolean {
+  // `internal.observeOnly` means that the resource has only observed the database so far, whatever its spec says now.
   return view.provider?.hasTransfers === true && !isObserveOnly(object) &&
     !object.status?.internal?.observeOnly && !isTerminating(object);
 }
@@ -61,7 +66,7 @@ export function lostSeries(ctx: Context): readonly SeriesContents[] {
 export function lostBackups(ctx: Context): Backup[] {
   const lost = lostSeries(ctx).flatMap(({ backups }) => backups);
   if (lost.length === 0) return [];
-  // As in an undelete, another class could have other limits.
+  // The backup must be from the resource's own class. As in an undelete, another class could have other limits.
   return backupsOf(ctx)?.filter((each) =>
     lost.includes(each) && each.database.tags[TAG.className] === ctx.view.class.name
   ) ?? [];

@@ -1,6 +1,8 @@
 /**
  * Decides whether a database may move, and which servers can take it in a move or a recovery.
  *
+ * A database's ID includes its server, so a move changes the ID. A server is *open* if it takes new databases.
+ *
  * @module
  */
 import { isImportId } from "../../api/provider_id.ts";
@@ -32,7 +34,7 @@ type Placed = Pick<Database, "id" | "version">;
 /** Returns why the resource cannot follow its database to another server, if it cannot. */
 export function moveBlocker({ object }: Context): string | undefined {
   const requested = requestedId(object);
-  // An import's manifest needs the field, so the status notes where that now leads.
+  // An import's manifest must keep `spec.providerId`. After the move, the status maps that ID to the new database.
   if (requested === undefined || (requested === object.status?.providerId && isImportId(requested))) {
     return undefined;
   }
@@ -48,6 +50,8 @@ export function destinationOutage(ctx: Context, { kind, target, phase }: OpenTra
   if (!changesServer(kind) || ctx.view.servers === undefined) return undefined;
   const server = serverView(ctx.view, target);
   if (server === undefined) return "The new server is unavailable, or no longer listed.";
+  // `Aborting` also follows an attempt that timed out before it stopped the logins, and the same timeout must not call
+  // off the retry. An attempt that did stop the logins gets no retry anyway.
   const keepsApplicationsOut = mayHaveStoppedLogins(ctx.object) && phase !== "Aborting";
   return mayBeBusy(ctx, server) && !keepsApplicationsOut ? undefined : server.problem?.message;
 }
@@ -69,7 +73,10 @@ export function destinationsOf(ctx: Context, database: Placed, request: MoveRequ
     .sort((a, b) => a.databases! - b.databases!);
 }
 
-/** Returns whether a move has no destination yet, but a server that is unread or busy may become one. */
+/**
+ * Returns whether a move has no destination yet, but a server that is unread or busy may become one. The request then
+ * waits instead of being refused, as just after a restart of the operator.
+ */
 export function awaitsDestination(ctx: Context): boolean {
   const request = requestOf(ctx.object);
   const isAwaited = (server: ServerView) =>
@@ -89,6 +96,7 @@ export function noDestination(ctx: Context, database: Placed, request: MoveReque
   if (target !== undefined) {
     return "The new server is no longer open. Check the status of the class, and try again.";
   }
+
   const running = Number.parseInt(database.version);
   const wanted = Number(version ?? running);
   const open = otherOpenServers(ctx, database, request);
@@ -97,9 +105,13 @@ export function noDestination(ctx: Context, database: Placed, request: MoveReque
   const advice = flags.length === 0
     ? "Ask an administrator to check the class's servers, or to add one."
     : `Use ${flags.join(" or ")}.`;
+
+  // Name the most specific cause: a downgrade, a closed server, an unfit version, or no server at all.
   if (wanted < running) {
     return `The database runs PostgreSQL ${running}, and cannot move to an older version. ${advice}`;
   }
+  // A server with `takesRecoveries` is closed only because it has taken a lost server's address. That keeps out a
+  // move, but not a recovery.
   const [closed] = (ctx.view.servers ?? []).filter((server) =>
     server.identity !== serverOf(database.id) && !server.takesRecoveries &&
     Number.parseInt(server.version ?? "") === wanted
@@ -119,9 +131,13 @@ function otherOpenServers(ctx: Context, database: Placed, { kind }: MoveRequest)
     const { identity, version, spare, cordoned, fault, endpointProblem } = server;
     if (identity === undefined || version === undefined) return [];
     const isOpen = refusalOf(ctx.view, identity) === undefined;
+    // A server that has taken a lost server's address is closed to new databases, but can take the recoveries.
+    // A recovery can also stay on the same server, if that server has lost only the database.
     const takesIt = kind === "Move"
       ? isOpen && identity !== serverOf(database.id)
       : isOpen || server.takesRecoveries;
+    // `isOpen` does not cover these: a standby or other spare, a server that an administrator has cordoned or must
+    // repair (`fault`), and a server whose proxy applications cannot reach (`endpointProblem`).
     if (spare || cordoned || fault || endpointProblem || !takesIt) return [];
     return { ...server, id: idOnServer(database.id, identity) };
   });
@@ -130,8 +146,10 @@ function otherOpenServers(ctx: Context, database: Placed, { kind }: MoveRequest)
 /** Returns whether the database may run on a server of this version. */
 function mayRun({ object, view }: Context, database: Placed, version: string): boolean {
   const satisfiesSpec = (actual: string) => matchVersion(object.spec.version, actual) !== "older";
+  // With `spec.version` 16.4, a move from 16.4 to 16.2 would cause drift that the operator cannot repair.
   if (satisfiesSpec(database.version) && !satisfiesSpec(version)) return false;
   const difference = Number.parseInt(version) - Number.parseInt(database.version);
   const isAllowed = view.class.allowed?.versions?.some((each) => hasVersionPrefix(version, each)) ?? true;
+  // The operator never downgrades. `allowed.versions` limits only upgrades, so a database can keep its major version.
   return difference === 0 || (difference > 0 && isAllowed);
 }

@@ -1,6 +1,9 @@
 /**
  * Interprets the cached read of a resource's database.
  *
+ * The cache can be outdated, or hold a database that the resource does not own. These queries keep the statechart from
+ * acting on such a read, and keep another tenant's details out of the status.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -81,6 +84,7 @@ export function everAvailable(ctx: Context): boolean {
   const database = presentDatabase(ctx);
   if (endpoint !== undefined || database?.endpoint !== undefined || database?.mayHoldData) return true;
   if (database === undefined ? isAdopted(object) : wasAdopted(object, database)) return true;
+  // The remaining evidence is in the status, which describes only the recorded database.
   if (providerId === undefined || (database !== undefined && database.id !== providerId)) return false;
   return toState(providerState).state === "Available" ||
     conditions.some((c) => c.reason === "DatabaseFailed" || c.reason === "DatabaseStopped");
@@ -89,6 +93,8 @@ export function everAvailable(ctx: Context): boolean {
 /** Returns whether this or an earlier operator process requested the deletion of the recorded database. */
 export function isDeleteRequested({ object: { status }, resource, log }: Context): boolean {
   const id = status?.providerId;
+  // `inheritedIntent` is `deletingProviderId` as this process first saw it. The status must still have that field,
+  // because the operator clears it if the database is to stay, or if many databases seem to be missing.
   return id !== undefined &&
     (log.sent("delete", id) !== undefined ||
       (resource.inheritedIntent === id && status?.internal?.deletingProviderId === id));
@@ -150,7 +156,11 @@ export function successorOf(ctx: Context): Database | undefined {
   return taggedDatabases(ctx).find((d) => isSuccessor(ctx.object, d) && d.identifier !== current);
 }
 
-/** Returns whether the database was renamed, or another database may have taken over its name. */
+/**
+ * Returns whether the database was renamed, or another database may have taken over its name. In a blue/green
+ * switchover, a new instance gets the name and the applications, and the old instance is renamed. Following only the ID
+ * would leave the resource with the unused instance.
+ */
 export function hasIdentifierMoved(ctx: Context): boolean {
   const { object, cache } = ctx;
   if (object.status?.identifier === undefined || isObserveOnly(object) || observationOf(ctx) === undefined) {

@@ -26,11 +26,14 @@ export function sourceDueAt(ctx: Context): number {
   if (source === undefined) return NEVER;
   const read = sourceRead(ctx);
   if (read === undefined || published.invalid) return NOW;
+  // The operator does not remember the password, so checking it against a new minimum length takes another read.
   if (read.minLength !== ctx.view.class.allowed?.minPasswordLength) return NOW;
+
+  // Without a working watch, as when the operator may not list Secrets, only polling finds an edit.
   const poll = read.at + Math.min(pollMs(ctx), ctx.view.pollMs);
   if (!passwordSources?.listed) return poll;
   const watched = passwordSources.versionOf(object.metadata.namespace, source.name);
   if (watched === read.version) return NEVER;
-  // A watch that has reported nothing since the read is lagging.
+  // The versions differ. If the watch has reported nothing since the read, it lags. Otherwise, the source has changed.
   return watched === read.watched ? poll : read.at + MIN_INTERVAL_MS;
 }

@@ -54,6 +54,7 @@ interface Candidates {
 export function newestData(ctx: Context): NewestData | undefined {
   if (!awaitsRecovery(ctx) || isBucketPending(ctx)) return undefined;
   const { backups } = ctx.view;
+  // While the backups are out of sight, the much older database that a move left behind would pass for the newest data.
   const mayHaveBackups = backups !== undefined || lastBackupAt(ctx) !== undefined;
   if (mayHaveBackups && backups?.series === undefined) return { outcome: "unknown" };
   return newestDataOf(ctx, keysOf(ctx));
@@ -77,6 +78,8 @@ export function latestBackup(ctx: Context): PointChoice {
     ? choosePoint({ ...history, points })
     : choosePoint({ now, own, lastBackup, points: points.filter((each) => isInHistory(own, each)) });
   if (choice.outcome !== "none") return choice;
+
+  // The database has no backup yet. Fall back to the backups of earlier databases with the resource's name.
   const earlier = backupsOf(ctx)?.map(({ databaseKey }) => databaseKey).filter((key) =>
     key !== ownKeyOf(ctx)
   );
@@ -90,7 +93,7 @@ export function latestBackup(ctx: Context): PointChoice {
 function keysOf(ctx: Context): string[] {
   const own = ownKeyOf(ctx);
   if (own !== undefined) return [own];
-  // If none of a lost database's backups can be read, nobody knows whose it is.
+  // An unreadable backup does not show its tenant. It may have this resource's newest data, so it must count.
   const unreadable = lostSeries(ctx).filter((each) => isTrusted(each) && each.unreadable.length > 0);
   return [...lostBackups(ctx), ...unreadable].map(({ databaseKey }) => databaseKey);
 }
@@ -110,6 +113,7 @@ export function databaseHistoryOf(
   const now = ctx.view.wallNow;
   if (main === undefined) return { now, points: [], ...unseenClusters(ctx) };
 
+  // If restored data is lost before its first backup, only the backups that it came from still have it.
   const restored = restoredKeys(ctx).filter((key) => key !== main && !alternatives.includes(key));
   const points = [
     ...pointsOf(ctx, main),
@@ -203,17 +207,22 @@ export function timelineId(ctx: Context): string {
   return `${ownKeyOf(ctx)}/${ownTimeline(ctx).start}`;
 }
 
+/**
+ * Returns the last backup that the status has seen. If the bucket lacks it, no older backup may pass for the newest.
+ */
 function rememberedBackup(ctx: Context): DatabaseHistory["lastBackup"] {
   const { lastBackup } = ctx.object.status?.internal ?? {};
   if (lastBackup?.timeline !== timelineId(ctx)) return undefined;
   return { name: lastBackup.name, time: Date.parse(lastBackup.time) };
 }
 
+/** Returns the old databases of moves. If the new server is lost soon after a move, they can have the newest data. */
 function leftBehindPoints(ctx: Context, key: string): Point[] {
   return leftBehindStatus(ctx).flatMap(({ kind, name, dataTime, providerId = "" }) => {
     // Until its server has been read, only the status knows the database.
     const old = leftBehindDatabases(ctx).find(({ id }) => id === providerId);
     const firstId = old ? firstIdOf(old) : firstIdInStatus(ctx, providerId);
+    // The other kinds have data that a restore (`Replaced`) or a recovery (`Returned`) has since replaced.
     if (kind !== "Moved" || databaseKeyOf(firstId) !== key) return [];
     return {
       name,
@@ -239,7 +248,10 @@ function restoredSeries({ view }: Context): SeriesContents[] {
   return view.backups?.unended?.filter((each) => lastRestoreTime([each]) > 0) ?? [];
 }
 
-/** Returns whether a point is empty, although another of the tenant's points in its history has data. */
+/**
+ * Returns whether a point is empty, although another of the tenant's points in its history has data. Someone may have
+ * emptied the database by mistake, so a person must choose the point.
+ */
 function wasEmptied({ empty, flaw, timeline }: Point, all: readonly Point[]): boolean {
   if (!empty || flaw === "otherTenant") return false;
   return all.some((each) =>

@@ -1,6 +1,9 @@
 /**
  * Lists a resource's data on earlier servers, and advises the best way back.
  *
+ * When `orders` moves from server A to B, its old database stays on A for a while. If B is then lost, the old database
+ * may be the best data that remains, so the status lists it beside the backups.
+ *
  * @module
  */
 import { pointsByPlace, withPoints } from "../../api/listed_points.ts";
@@ -24,6 +27,8 @@ import { presentDatabase } from "./observation.ts";
 export function leftBehindDatabases(ctx: Context): readonly Database[] {
   const [lost] = lostBackups(ctx);
   if (lost === undefined) return ctx.view.leftBehind ?? [];
+  // A new resource that awaits a recovery has no database ID yet. The lost database's backup identifies the old
+  // databases instead. Another tenant's data must not be offered.
   return (ctx.view.predecessors ?? [])
     .filter((each) => each.className === ctx.view.class.name && belongsTo(tenantOf(ctx), each))
     .flatMap(({ database }) => database ?? [])
@@ -43,6 +48,7 @@ export function leftBehindStatus(ctx: Context): ListedPoint[] {
   const { object, view: { predecessors } } = ctx;
   const leftBehind = leftBehindDatabases(ctx);
   if (isObserveOnly(object)) return [];
+  // `predecessors` is undefined until the class's databases have been listed.
   const stored = predecessors === undefined ? pointsByPlace(object.status).leftBehind : [];
   const entries = [
     ...stored.filter(({ providerId }) => !leftBehind.some(({ id }) => id === providerId)),
@@ -52,6 +58,7 @@ export function leftBehindStatus(ctx: Context): ListedPoint[] {
   return entries.slice(-MAX_KEPT_DATA);
 }
 
+/** Returns the old database itself, and the data that restores had replaced on its server. */
 function pointsIn(ctx: Context, old: Database): ListedPoint[] {
   const { replaced = [], left } = old.transfers ?? {};
   const { expiresAt } = keptUntil({
@@ -72,7 +79,10 @@ function pointsIn(ctx: Context, old: Database): ListedPoint[] {
   ];
 }
 
-/** Returns what has become of an old database's successor, apart from outages. */
+/**
+ * Returns what has become of an old database's successor, apart from outages. If the successor is gone or was created
+ * again, the old database may be the last good copy, and does not expire.
+ */
 function successorIn(ctx: Context, old: Database): Successor {
   if (!recordsDatabase(ctx.object, old)) return "gone";
   const database = presentDatabase(ctx);
@@ -97,7 +107,9 @@ export function restoreAdvice(ctx: Context): string | undefined {
   const data = point === points[0] ? "data" : "older data";
   const advice = point &&
     `To get back the ${data} of ${point.dataTime}, run "${restoreCommand(object, point)}".`;
-  // A backup that failed its trial may load once the cause is fixed.
+
+  // The suggestion passes over backups that failed their trial. Such a backup may load once the cause is fixed, so it
+  // is offered first if it is newer.
   const doubtful = points.find((each) =>
     each === point || (each.trialFailedAt !== undefined && !each.otherTimeline)
   );

@@ -1,6 +1,9 @@
 /**
  * Recognizes disruptive updates that the provider accepted and then did not apply.
  *
+ * For example, a cloud accepts a version upgrade, rolls it back, and reports the old version as available again. Each
+ * attempt can interrupt service, so the operator reports the cause from the provider's events instead of retrying.
+ *
  * @module
  */
 import type { UpdateAttempt } from "../../api/schema.ts";

@@ -72,8 +72,9 @@ function scheduleOf(ctx: Context): Scheduled[] {
   if (backups === undefined || backups.problem !== undefined || whyNoBackups(ctx) !== undefined) return [];
   const [database, facts] = [dumpableDatabase(ctx), backupFacts(ctx)];
   if (database === undefined || facts === undefined) return [];
+
   const plan = (kind: ScheduledKind, dueAt: number, notBefore = LONG_AGO): Scheduled => {
-    // Only a success clears a failure, so that is retried even if a longer interval has made the work less urgent.
+    // Only a success clears a reported failure. So failed work is retried even if a longer interval has since been set.
     const at = dueAt === NEVER ? NEVER : retryAt(ctx, kind, backups.settings) ?? dueAt;
     return { kind, at: Math.max(at, notBefore) };
   };
@@ -84,9 +85,12 @@ function scheduleOf(ctx: Context): Scheduled[] {
   );
   const trial = plan(
     "Trial",
+    // A trial creates a database, which a read-only server must not get.
     serverView(ctx.view, database.id)?.readOnly ? NEVER : trialDueAt(ctx, facts, backups.settings),
     diskFullWaitEndsAt(ctx, facts, backups.settings),
   );
+
+  // The cluster's folder in the bucket is full, which stops only new backups.
   if (backups.limitProblem !== undefined) return [trial];
   // Whichever has waited longer goes first, so that neither keeps the other from ever running.
   return trial.at < backup.at ? [trial, backup] : [backup, trial];
@@ -99,6 +103,7 @@ function retryAt(ctx: Context, kind: ScheduledKind, { intervalMs }: BackupSettin
   if (failure === undefined) return undefined;
   const failedAt = fromWallTime(ctx, Date.parse(failure.time));
   const changedAt = Math.max(backoff.resetAt, view.class.changedAt ?? LONG_AGO);
+  // A failure that a wrong clock has dated in the future must not delay the retry.
   if (!hasPassed(failure.time, view.wallNow) || changedAt > failedAt) return NOW;
   return failedAt +
     Math.min(RETRY_MS * 3 ** (failure.count - 1), Math.max(intervalMs, RETRY_MS), MAX_RETRY_MS);

@@ -2,6 +2,10 @@
  * Checks a resource against the server that holds its database. The state of other servers matters only
  * before a create.
  *
+ * An outage of server A must neither stop the resources on server B, nor make the databases on A seem dropped. A server
+ * is recognized by its *identity*, which is part of each database's ID, because another server can take its address. A
+ * *spare*, such as a standby, has no databases of its own. A *closed* server takes no new databases.
+ *
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
@@ -24,8 +28,10 @@ const LONG_OUTAGE_MS = 3_600_000;
 /** Returns the identity of the server that holds the database, or that was sent a create which may have succeeded. */
 function ownServer({ object, log }: Context): string | undefined {
   const { providerId, internal } = object.status ?? {};
+  // The spec now observes another database, so the server in the status no longer matters.
   if (isObserveOnly(object) && providerId !== observedId(object)) return undefined;
   if (providerId !== undefined) return serverOf(providerId);
+  // `internal.server` is where the create was sent. A refused create has left nothing there.
   return log.last(({ kind }) => kind === "create")?.outcome === "refused" ? undefined : internal?.server;
 }
 
@@ -35,6 +41,7 @@ export function requiredServers(ctx: Context): readonly string[] | undefined {
   if (view.servers === undefined) return undefined;
   const own = ownServer(ctx);
   if (own !== undefined) return [own];
+  // If no create can have been sent, no server can have the database. Otherwise, any server may have it.
   const untouched = resource.seenSinceNew && log.uncertainSince === LONG_AGO && log.mutatedAt === LONG_AGO;
   return untouched ? [] : undefined;
 }
@@ -47,12 +54,17 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   const { providerId, endpoint } = object.status ?? {};
   const matches = servers.filter(({ identity }) => identity === own);
   if (matches.some(({ problem }) => problem === undefined)) return undefined;
+
+  // No working server has the identity. Look for the cause at the database's last address too: the server there may
+  // never have responded, so that its identity is unknown, or it may be a replacement.
   const unidentified = servers.filter(({ identity, spare }) => identity === undefined && !spare);
   const atEndpoint = [...unidentified, ...servers].filter((server) => server.endpoint === endpoint);
   const { problem, closed, reachable } = [...matches.filter(({ spare }) => !spare), ...atEndpoint][0] ?? {};
   const cause = problem?.message ?? closed ?? notListed(own, endpoint, unidentified);
   if (isLostWithServer(ctx)) return no("AwaitingRecovery", lostWithServer(ctx, { problem, closed }));
+
   const reason = problem === undefined ? "ProviderUnavailable" : readFailureReason(problem);
+  // Abandoning leaves the database on its server, so do not suggest it during what may be a short outage.
   const mayReturnSoon = (problem !== undefined || unidentified.length > 0) &&
     now - serversChangedAt < LONG_OUTAGE_MS;
   const message = causeThen(
@@ -148,7 +160,8 @@ export function adoptionRefusal(ctx: Context): string | undefined {
   const target = adoptionTarget(ctx);
   if (target === undefined) return undefined;
   const { closed, readOnly } = ctx.view.servers?.find(({ identity }) => identity === serverOf(target)) ?? {};
-  // An adoption or an undelete adds no data, and only a resource can take its database off a read-only server.
+  // A server that is closed only for being read-only is no reason to refuse. An adoption or an undelete adds no data,
+  // and a database needs a resource before it can move off that server.
   return closed === readOnly ? undefined : closed;
 }
 

@@ -2,6 +2,10 @@
  * Finds the earlier databases that a resource does not use: those that it has skipped, and those that a user
  * must still restore or skip.
  *
+ * For example, a user lets a new `orders` start empty while the bucket is down. Backups of an earlier `orders` turn up
+ * later, and are reported until the user restores or skips them. The user may then remove the `skip-database`
+ * annotation, so the decision is also saved: in the new database's `skipped` tag, and as a dismissal in the bucket.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -58,9 +62,14 @@ export function outdatedSkippedTag(ctx: Context, database = presentDatabase(ctx)
   return tag === database.tags[TAG.skipped] ? undefined : tag;
 }
 
+/**
+ * Returns the tag entries that turn skipped old databases of moves into the resource's restore points. These entries
+ * give access to data, so the databases must be known to be the tenant's own.
+ */
 function successionsIn(ctx: Context, skipped: readonly (Predecessor | LostDatabase)[]): string | undefined {
   const tenant = tenantOf(ctx);
   if (tenant.namespaceUid === undefined) return undefined;
+  // Only a predecessor has `className`. A lost database is on no server, so it has no old database to offer.
   return successionRecord(
     skipped.filter((each) =>
       "className" in each && isLeftBehind(each.database ?? {}) && belongsTo(tenant, each)
@@ -87,7 +96,8 @@ export function unrecordedDismissals(ctx: Context): Dismissed[] {
   const situation = situationOf(ctx);
   return situation.lost.flatMap((lost): Dismissed[] => {
     if (isSkippedInBucket(lost, situation) || hasOnlyCopyOfRestore(ctx, lost)) return [];
-    // A new marker would replace the one that keeps a previous cluster's backups with another tenant.
+    // Another tenant of this cluster has claimed a previous cluster's backups (`heirTags`). A new marker would
+    // overwrite the marker that keeps these backups from other tenants.
     const tags = lost.newest?.heirTags;
     if (tags && !belongsTo(situation.tenant, { tags, recovery: situation.class.recovery })) return [];
     if (isSkipped(lost, situation)) return [{ lost, reason: "Skipped" }];
@@ -128,6 +138,7 @@ export function lateLostDatabases(ctx: Context): readonly LostDatabase[] {
   const situation = situationOf(ctx);
   return situation.lost.filter((lost) => {
     if (isSkipped(lost, situation) || hasRecreated(object, lost)) return false;
+    // A restore into another database, as in a cluster that was then lost too, has not brought the data here.
     return !isRestoredOrReplaced(lost) || wasRestoredElsewhere(ctx, lost);
   });
 }

@@ -1,6 +1,9 @@
 /**
  * Determines why a resource cannot be reconciled at the moment.
  *
+ * Some checks apply only to a *new* resource, which has never had the finalizer. The finalizer pins a resource to its
+ * class, so these mistakes must be reported while the user can still change `spec.className`.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -43,13 +46,15 @@ import { serverProblem, versionFallback } from "./servers.ts";
 /** Returns the problem that suspends a live resource, if there is one. */
 export function suspensionOf(ctx: Context): ConditionValue | undefined {
   const { object, view } = ctx;
-  // Recording an observed database would hide one that an unanswered create left behind.
+  // An ObserveOnly resource changes nothing, so the class's limits suspend it in only two cases. Either the class is
+  // closed to it, or it switched to ObserveOnly after a create may have been sent, in a class that forbids Retain.
+  // Recording the observed database would then hide the created database.
   const hides = object.status?.providerId === undefined && forbiddenDeletion(object) !== undefined;
   return resourceProblem(ctx) ?? providerProblem(ctx) ??
     (isObserveOnly(object) && (view.class.closed || hides) ? classLimit(ctx) : undefined);
 }
 
-/** Like {@linkcode suspensionOf}, for a transfer of this kind. The loss of the server does not suspend its cure. */
+/** Like {@linkcode suspensionOf}, for a transfer of this kind. A lost server does not suspend the recovery from it. */
 export function transferSuspensionOf(
   ctx: Context,
   kind: TransferKind | undefined,
@@ -81,7 +86,8 @@ export function needsFinalizer(ctx: Context): boolean {
 /** Returns the condition for a spec that the class forbids, if it does. */
 export function classLimit(ctx: Context): ConditionValue | undefined {
   const { object, view } = ctx;
-  // `spec.providerId` usually means an adoption, whose default policy is Retain. A database that returns keeps its own.
+  // `spec.providerId` usually means an adoption, whose default policy is Retain, and the class may forbid Retain. An
+  // undeleted database keeps its earlier policy instead, so the field must not count against it.
   const judged = selectsOwnDatabase(ctx)
     ? { ...object, spec: { ...object.spec, providerId: undefined } }
     : object;
@@ -160,6 +166,7 @@ function unsupportedSpec(ctx: Context): ConditionValue | undefined {
   const { spec } = object;
   const refuse = (subject: string, fix: string) =>
     no("InvalidSpec", `${subject} is not supported by provider ${quote(provider.name ?? "")}. ${fix}.`);
+
   const field = unsupportedField(spec, mayTakePassword(ctx) ? [...fields, "rotation"] : fields);
   if (field !== undefined) return refuse(`spec.${field}`, "Remove the field");
   for (const [name, value] of Object.entries(spec.parameters ?? {})) {
@@ -168,8 +175,9 @@ function unsupportedSpec(ctx: Context): ConditionValue | undefined {
       return refuse(`spec.parameters[${quote(name)}] ${quote(value)}`, `Edit the spec (${why})`);
     }
   }
+
   if (isObserveOnly(object)) return undefined;
-  // A class's default does not suspend existing databases, and a changed engine is reported as drift.
+  // The class's default counts only for a new resource, so that an edit of the class suspends no existing database.
   const policy = isNew(object) ? policiesOf(object).deletion : spec.deletionPolicy;
   if (policy === "Snapshot" && !snapshots) {
     return refuse("Deletion policy Snapshot", "Set spec.deletionPolicy to Retain or Delete");

@@ -32,7 +32,9 @@ export function asSource({ metadata, status = {} }: ExternalDatabase, providerId
 /** Returns whether the resource may fill its database with the copy that its spec asks for. */
 export function wantsCopy(object: ExternalDatabase): boolean {
   if (isObserveOnly(object) || specOf(object).restoreFrom?.database === undefined) return false;
+  // Once the endpoint is published, applications may have written data that a copy would overwrite.
   const mayHaveBeenUsed = object.status?.endpoint !== undefined;
+  // The saved manifest of a copy was applied again. It stands for the data of that time, not for today's data.
   const wasForEarlierResource = copyRequestOf(object)?.isSpent === true;
   return !mayHaveBeenUsed && !wasForEarlierResource;
 }

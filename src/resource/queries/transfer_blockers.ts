@@ -78,6 +78,9 @@ function isReplay(object: ExternalDatabase, { kind }: TransferRequest): boolean 
   return ended.some(({ request }) => request === currentRequestId(object));
 }
 
+/**
+ * A request expires, so that an annotation that has waited, or has come back from Git, replaces no data by surprise.
+ */
 function hasExpired({ view, backoff }: Context, request: TransferRequest): boolean {
   // If a requested backup had to wait for a scheduled backup, its time counts from the end of the wait.
   const isExtended = request.kind === "Backup" && view.now < backoff.requestHeldAt + REQUEST_EXPIRY_MS;
@@ -153,7 +156,9 @@ function transferBlocker(
   if (expectedId !== object.status?.providerId) return "The resource now has another database.";
 
   const createsFirstDatabase = kind === "Recovery" && expectedId === undefined;
+  // Such a recovery takes the place of a create, so the class's limits apply as they do to a create.
   if (createsFirstDatabase) return classLimit(ctx)?.message;
+  // These kinds are the backups and their trials (test restores).
   if (commitsInBucket(kind)) return whyNoBackups(ctx);
   return kind === "Move" ? moveBlocker(ctx) : undefined;
 }

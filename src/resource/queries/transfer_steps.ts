@@ -31,6 +31,7 @@ export function needsTransferStep(ctx: Context): boolean {
 
 /** The decision to abort needs no provider. Unless it is recorded, the transfer goes on when the suspension ends. */
 function mustRecordAbort(ctx: Context, transfer: OpenTransfer): boolean {
+  // `next` is the phase that follows the cleanup. `Queued` means another attempt, which must still be prevented.
   const hasResult = "next" in transfer && transfer.next !== "Queued";
   return !hasResult && !isBrieflySuspended(ctx) && interruptionOf(ctx, transfer) !== undefined;
 }

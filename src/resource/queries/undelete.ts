@@ -28,5 +28,6 @@ export function canUndelete(ctx: Context, database: Database): boolean {
   const { object, view } = ctx;
   if (!isManaged(object) || undeleteBlocker(database, situationOf(ctx)) !== undefined) return false;
   const candidate = { id: database.id, tags: database.tags, database, recovery: view.class.recovery };
+  // A resource without a recorded database must also want the data. For example, it may have skipped this database.
   return object.status?.providerId !== undefined || expectsDataOf(object, candidate, tenantOf(ctx));
 }

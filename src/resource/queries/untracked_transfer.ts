@@ -2,6 +2,8 @@
  * Finds a transfer that the resource's status has lost, as after the cluster was restored from a backup. The
  * database server keeps its own record of each database's last transfer.
  *
+ * Nothing else would end such a transfer, and a forgotten move could keep the database's logins disabled for good.
+ *
  * @module
  */
 import type { OpenTransfer } from "../../api/transfer.ts";
@@ -27,6 +29,7 @@ export function untrackedTransfer(ctx: Context): OpenTransfer | undefined {
   const database = presentDatabase(ctx);
   const { last, move } = database?.transfers ?? {};
   if (database === undefined || last === undefined || isGone(view, database.id)) return undefined;
+  // The old database's record keeps `move` after the commit, when the status may still lack the new ID.
   const isUnfinished = last.outcome === "open" || move !== undefined;
   if (!isUnfinished || !mayEndUntracked(ctx, database) || awaitsAnswer(ctx, last)) return undefined;
   return {
@@ -65,5 +68,6 @@ function awaitsAnswer(ctx: Context, { request, attempt, outcome }: RecordedReque
   const wasJustAccepted = outcome === "open" && attempt === 0;
   const isPendingRequest = request === currentRequestId(object) && isUnanswered(object);
   if (!wasJustAccepted || !isPendingRequest) return false;
+  // If the request can no longer be accepted, the status will never show it as open, so it must be ended on the server.
   return refusalOf(ctx) === undefined && !isTerminating(object);
 }

@@ -20,5 +20,6 @@ export function nextUpdate(ctx: Context, database: Database): Change {
   if (isObserveOnly(object)) return {};
   const { change } = permittedChange(ctx, driftOf(desiredSpec(object), database).change);
   const mayRepair = policiesOf(object).drift !== "Report" && classLimit(ctx) === undefined;
+  // A connection limit protects the server's other tenants, so it applies even where other drift is only reported.
   return limitIn(change) ?? (mayRepair ? change : {});
 }

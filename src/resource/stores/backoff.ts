@@ -65,7 +65,7 @@ export class Backoff {
   acceptedUpdates = 0;
   /** Number of deletes of this database that the provider accepted since a user last changed the resource. */
   acceptedDeletes = 0;
-  /** When a scheduled dump last gave way to lock waits. */
+  /** When a scheduled backup was last canceled because it blocked other sessions, such as a schema migration. */
   gaveWayAt = LONG_AGO;
   /** When a request last stopped waiting for a scheduled backup. Its expiry counts from then. */
   requestHeldAt = LONG_AGO;
@@ -168,7 +168,10 @@ export class Backoff {
   }
 }
 
-/** A refused observer keeps polling, because no watch shows that its database has changed owners. */
+/**
+ * Returns when a failure's delay ends. An ObserveOnly resource that was refused another owner's database retries at
+ * least once per poll interval, because no watch shows that the database has changed owners.
+ */
 function endOf({ operation, errorClass, at, until }: Failure, view: View): number {
   return operation === "observe" && errorClass === "taken" ? Math.min(until, at + view.pollMs) : until;
 }
@@ -191,7 +194,7 @@ function isThrottling({ errorClass, code }: Failure): boolean {
 
 const SECOND = 1_000;
 
-/** The steps from which a transfer counts the time to its next poll. Other work between them must not postpone that. */
+/** A transfer times its next poll from these steps alone, so that other operations cannot postpone the poll. */
 const PACING_STEPS: ReadonlySet<Operation> = new Set([
   "prepareTransfer",
   "watchJob",

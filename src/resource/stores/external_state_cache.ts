@@ -90,6 +90,7 @@ export class ExternalStateCache {
   /** Stores a lookup, unless a newer one is cached. */
   putLookup(lookup: Lookup, now: number): void {
     if (lookup.sentAt < this.lookedUpAt) return;
+    // No database was known so far, so the phase of any database that this lookup finds starts now.
     if (this.observation === undefined && !this.lookup?.found.length) this.phaseSince = lookup.sentAt;
     this.lookup = lookup;
     this.lastReadAt = now;
@@ -155,6 +156,7 @@ export class ExternalStateCache {
   }
 }
 
+/** Returns a value that changes when the database appears, disappears, changes owners, or starts or stops changing. */
 function phaseOf(observation: Observation): string {
   if (observation.kind === "absent") return observation.id;
   const { id, state, endpoint, updates, tags } = observation.database;

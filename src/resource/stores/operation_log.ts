@@ -1,6 +1,9 @@
 /**
  * Records the mutations that this process sent for one resource.
  *
+ * A request can take effect although its response was lost, and reads can lag behind it. The log tells the actor when
+ * "not found" cannot be trusted yet, so that it neither creates a second database nor leaves one behind.
+ *
  * @module
  */
 import type { ExternalDatabase, UpdateAttempt } from "../../api/schema.ts";
@@ -73,10 +76,13 @@ export class OperationLog {
 
   append(entry: LogEntry): void {
     const { kind, outcome, id, at } = entry;
+    // A retry replaces its earlier entry, so that many retries cannot evict a create with an unknown outcome.
     const others = this.#entries.filter((e) => e.kind !== kind || e.outcome !== outcome || e.id !== id);
     this.#entries = [...others, entry].slice(-MAX_ENTRIES);
     this.provenNewAt = LONG_AGO;
+
     if (outcome === "refused") return;
+    // After an adoption, or a create that returned no ID, the resource may have a database that no search shows yet.
     if (kind === "adopt" || (kind === "create" && outcome !== "accepted")) this.reopenWindow(at);
     else if (outcome === "accepted" && ["create", "update", "delete"].includes(kind)) this.mutatedAt = at;
   }

@@ -1,6 +1,9 @@
 /**
  * Counts how often the operator has had to undo another writer's changes to one connection Secret.
  *
+ * A person's edit is repaired at once. But if another controller manages the same Secret, the two would overwrite
+ * each other in a loop, and each round could set a new password. So repeated repairs wait longer and longer.
+ *
  * @module
  */
 import { type BackoffPolicy, exponentialMs } from "../../util/backoff.ts";

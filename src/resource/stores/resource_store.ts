@@ -76,6 +76,7 @@ export class ResourceStore {
     const { resourceVersion } = object.metadata;
     if (source !== "watch") this.confirmed = true;
     if (object.status?.providerId !== undefined) this.idPublished = true;
+
     // A faulty list can make a resource look deleted, so let a later watch event bring it back. Do not do so
     // if a direct read or write showed that the resource is gone.
     if (this.removed === "watch" && source === "watch") this.reappear();
@@ -90,6 +91,9 @@ export class ResourceStore {
     inheritValidation(before, object);
     this.object = object;
     this.discontinuity ??= this.#discontinuitySince(before);
+
+    // Provisioning has started, and no response to this process's write says so. Another process may have sent a
+    // create, so "not found" is not trusted for a while (see `consistentAt`).
     const started = (hasFinalizer(object) && !hasFinalizer(before)) || (isNew(before) && !isNew(object));
     if (started && this.seenSinceNew && source !== "write") {
       this.seenSinceNew = false;
@@ -155,6 +159,7 @@ export class ResourceStore {
   }
 
   remove(source: VersionSource): void {
+    // A watch event must not replace the proof from a read or a write, or `update` could bring the resource back.
     if (source !== "watch" || this.removed === undefined) this.removed = source;
   }
 
@@ -167,6 +172,9 @@ export class ResourceStore {
   #discontinuitySince(before: ExternalDatabase): Discontinuity | undefined {
     const { object } = this;
     if (hasFinalizer(before) && !hasFinalizer(object) && !isTerminating(object)) return "finalizerStripped";
+
+    // Getting the first ID is normal. If an ID was changed or erased, and not by this process, the actor's state may
+    // describe another database.
     const id = object.status?.providerId;
     if ((before.status?.providerId ?? id) === id) return undefined;
     const change = this.#pendingChange ?? {};

@@ -84,12 +84,17 @@ export class SecretCache {
       this.#gone = { uid: gone, at: now };
       if (known?.kind === "ours" && known.uid === gone) this.observed = { kind: "absent" };
     }
+
+    // `unasked` means that the operator has deleted the Secret as unneeded. A late event must not bring it back.
     if (secret?.kind !== "ours" || known?.kind === "unasked") return;
+    // Follow the Secret that is already tracked. A lagging watch can deliver an older version than a response did.
     const applies = known?.kind === "ours"
       ? known.name === secret.name &&
         !isOlderVersion(secret.resourceVersion, known.resourceVersion)
       : isWanted(secret);
     if (!applies) return;
+
+    // Tenants can edit which user a Secret is for, and whether it is pending. It is then no longer the tracked Secret.
     const reassigned = known?.kind === "ours" &&
       (known.user !== secret.user || known.pending !== secret.pending);
     this.observed = reassigned ? { kind: "absent" } : secret;
@@ -100,6 +105,7 @@ export class SecretCache {
   put(secret: ObservedSecret, sentAt: number): void {
     const known = this.observed;
     this.#readAt = sentAt;
+    // While the response was on its way, the watch may have reported the Secret's deletion or a newer version.
     if (secret.kind !== "ours") this.observed = secret;
     else if (this.#gone?.uid === secret.uid && this.#gone.at >= sentAt) this.observed = { kind: "absent" };
     else {
