@@ -126,6 +126,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
       listener: this,
     });
     const periodMs = () => this.#periodMs;
+
     this.name = name;
     this.resources = link;
     this.#host = link;
@@ -159,6 +160,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
     const grants = new GrantKeeper(this.client, resources, scope, servers, stopped);
     const onRemoved = (id: string) => inventory.update(id, undefined, clock.monotonic());
     const sweeper = new TransferSweeper({ ...shared, onRemoved });
+
     const consumers = [
       this,
       resources,
@@ -191,6 +193,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
 
   /** Returns the databases that moves have left behind, and that are a resource's restore points. */
   leftBehind(object: ExternalDatabase): Database[] {
+    // This check only saves work. `leftBehindOf` finds nothing unless a database is locked or retained.
     const holder = this.inventory.kept.size === 0 ? undefined : resourceAsHolder(object);
     return holder === undefined
       ? []
@@ -239,7 +242,10 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
     await Promise.all([this.identity.run(signal), this.poller.run(signal), this.purger.run(signal)]);
   }
 
-  /** Applies the class's `spec.recovery`. Creates wait for a new list, which has another cluster's latest databases. */
+  /**
+   * Applies the class's `spec.recovery`. Creates then wait for a new list, because the last list may lack a previous
+   * cluster's latest databases.
+   */
   setRecovery(recovery: ClassRecovery | undefined): void {
     if (equal(recovery, this.recovery)) return;
     this.#scope.recovery = recovery;
@@ -309,6 +315,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
 
   assertMutable(readAt: number = NEVER, ignoresClass = false): void {
     this.#host.checkMutation();
+    // See `MutationCall.ignoresClass`.
     if (ignoresClass) return;
     if (this.blockedReason !== undefined) {
       throw new Error(`Changes at the provider are blocked: ${this.blockedReason}`);
@@ -335,7 +342,10 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
     this.#host.onUnknownOutcome();
   }
 
-  /** The request for the account ID also probes the servers, and the class's status shows its error. */
+  /**
+   * Checks the account early if a call's error may concern all resources. The check also probes the servers, and the
+   * class's status shows the result.
+   */
   onFailure({ errorClass }: ProviderError): void {
     const mayBeServerDown = this.servers !== undefined &&
       (errorClass === "retryable" || errorClass === "unknown");
@@ -355,13 +365,18 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
 
   store(list: ListResult): void {
     const { all, allUnreadable, sentAt, outage } = list;
+    // New resources wait until every server was read. If an outage has delayed them, they must learn of this list.
     const wasBlocked = !this.listed && (this.cannotList || outage !== undefined);
     this.#listError = outage === undefined ? undefined : new ProviderError("retryable", outage);
+
     this.#listedAt = sentAt;
     const asOf = sentAt - (this.identity.info?.readLagSeconds ?? 0) * 1_000;
     this.inventory.replace(all, asOf, outage !== undefined, allUnreadable);
     this.#tracker.polled(list);
     this.#host.onChecked();
+
+    // A poll that missed a usable server does not count for `hasAnswered`, because the server may hold an earlier
+    // resource's database. A poll that reports an outage does count, so that other classes do not wait for its end.
     this.#hasPolled ||= !this.#tracker.missedByPoll || outage !== undefined;
     if (wasBlocked) this.resources.resync("unsynced");
   }
@@ -371,6 +386,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
     if (!isOutage) return;
     this.#listError = error;
     this.resources.onUnreadable(error);
+    // New resources are waiting for the first list, and can now report why.
     if (!this.listed) this.resources.resync("unsynced");
   }
 
@@ -382,11 +398,13 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
 
   onServersChanged(isFirst: boolean): void {
     // This includes a restart or a failover, after which the server can lack recent databases and passwords.
+    // The first report is no change, so it needs a poll only if the last poll failed or missed a server.
     if (!isFirst || this.#tracker.missedByPoll || this.#listError !== undefined) this.poller.retry();
     this.resources.resync("all");
   }
 
   #onIdentityChanged(): void {
+    // The last list came from the previous account.
     if (this.poller.listedAt < this.identity.changedAt) this.poller.requestPoll();
     this.resources.resync("all");
   }

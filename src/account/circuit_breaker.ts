@@ -122,6 +122,7 @@ export class CircuitBreaker {
  */
 export function isExpected(object: ExternalDatabase): boolean {
   const { metadata, status } = object;
+  // `internal.observeOnly` says that the resource has not tagged its database yet, even if its policy is now Full.
   return !isObserveOnly(object) && status?.internal?.observeOnly !== true &&
     status?.providerId !== undefined &&
     status.endpoint !== undefined &&

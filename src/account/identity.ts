@@ -124,6 +124,7 @@ export class AccountIdentity {
     let probes = 0;
     while (!signal.aborted) {
       this.#trigger.reset();
+      // After a failure, `#sharedRefresh` waits for the backoff, so this loop does not spin.
       const ok = this.#failures === 0 ? await this.refresh(signal) : await this.#sharedRefresh(signal);
       if (!ok) continue;
       probes = this.options.servers?.awaitsFix ? probes + 1 : 0;
@@ -170,8 +171,10 @@ export class AccountIdentity {
       this.#retryAt = NOW;
       this.failure = undefined;
       this.options.servers?.probed(info.servers);
+
       // `validate` is a new function each time, whose result changes only with the servers or the class.
       const { servers, loads, validate } = info;
+      // The server tracker reports changes to `servers`, and only the metrics use `loads`.
       if (!equal(before && { ...before, servers, loads, validate }, info)) {
         log.log("info", "Connected to the provider", {
           code: "ProviderConnected",
@@ -190,6 +193,7 @@ export class AccountIdentity {
       const servers = error instanceof ProviderError ? error.servers : undefined;
       this.#retryAt = clock.monotonic() + backoffMs(servers ? PROBE : RETRY, this.#failures++, random);
       this.options.servers?.probed(servers);
+
       const failure: ProviderFailure = error instanceof ProviderError ? error : { message: String(error) };
       if (failure.message !== this.failure?.message) {
         this.failure = failure;

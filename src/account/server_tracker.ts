@@ -1,6 +1,9 @@
 /**
  * Combines what a provider reports about its servers with what the polls and the resources show.
  *
+ * A *probe* asks each server for its identity and health, and a *poll* lists its databases. Neither shows that another
+ * server now answers at a known address, so the tracker also compares them with the resources' statuses.
+ *
  * @module
  */
 import type { HeldDatabase } from "../api/class_schema.ts";
@@ -53,6 +56,7 @@ export class ServerTracker {
 
   /** Whether a poll has read each server that can hold databases, at some time. */
   get allRead(): boolean {
+    // A `spare` server holds no databases of its own, like a standby whose primary is listed.
     return this.servers?.every(({ databases, spare }) => spare || databases !== undefined) ?? true;
   }
 
@@ -63,6 +67,7 @@ export class ServerTracker {
 
   /** Whether the servers must be probed often, to notice soon that an administrator has fixed one. */
   get awaitsFix(): boolean {
+    // `unpinnedRoles` counts the platform's logins that were refused as unsafe. They need a fix too.
     return this.servers?.some((server) => troubleOf(server) !== undefined || server.unpinnedRoles) ?? false;
   }
 
@@ -95,6 +100,7 @@ export class ServerTracker {
     this.#reviewed = reviewed;
     this.servers = this.#withCounts(reviewed);
     if (equal(before, reviewed)) return;
+
     this.changedAt = clock.monotonic();
     for (const server of reviewed) {
       const error = troubleOf(server);
@@ -108,7 +114,8 @@ export class ServerTracker {
   #withCounts(servers: readonly ServerStatus[]): ServerView[] {
     for (const [known, polled] of this.#polled) {
       if (!servers.some(({ identity }) => identity === known)) this.#polled.delete(known);
-      // A list from before a cordon can lack databases, and the server's removal relies on it.
+      // `held` tells a drain what remains on a cordoned server. A list from before the cordon can lack databases,
+      // and the server could then be removed too early.
       if (!servers.some(({ identity, cordoned }) => identity === known && cordoned)) delete polled.held;
     }
     return servers.map((server) => ({
@@ -130,9 +137,11 @@ function idsOn(server: string | undefined, databases: readonly { id?: string | u
 }
 
 /**
- * Closes each server that has taken over the endpoint of an unlisted server on which resources record their
- * databases. If it holds their data, it needs their identity, and a database created now would then have the
- * wrong one. The resources' statuses are the only memory, so this also works after a restart.
+ * Closes a server to new databases if it has taken the endpoint of a server that is gone.
+ *
+ * Suppose that `orders` records the identity A, and the server at its endpoint now reports B, as after an upgrade. If B
+ * has A's data, an administrator must give it the identity A. A database that was created meanwhile would then have the
+ * wrong identity in its ID. Only the resources' statuses remember A, so this also works after a restart.
  */
 function closeReplacements(
   servers: readonly ServerStatus[],
@@ -149,11 +158,14 @@ function closeReplacements(
   for (const { identity, endpoint, spare } of servers) {
     if (identity === undefined && !spare) formerAt.delete(endpoint);
   }
+
   return servers.map((server) => {
     const former = formerAt.get(server.endpoint);
     if (former === undefined || server.problem !== undefined) return server;
     const closed = `The server at ${server.address} is not the one that held this class's databases ` +
       `(identity=${former}), so nothing is created there. ${NEW_IDENTITY_ADVICE}`;
+    // If the former server's data is lost, its databases can be recovered here, unless something else closes the
+    // server.
     return { ...server, closed, takesRecoveries: server.closed === undefined };
   });
 }

@@ -1,5 +1,6 @@
 /**
- * The limit on the objects in a cluster's folder. This module does no I/O.
+ * The operator holds the list of a cluster's folder in memory, so backups stop before the folder outgrows that list.
+ * This module reports the limit, and warns ahead if a class's settings would reach it. It does no I/O.
  *
  * @module
  */
@@ -28,6 +29,7 @@ export function limitWarning(
   requested: number,
 ): string | undefined {
   const { keepMs, monthlyAfterMs = keepMs, intervalMs, verifyIntervalMs } = settings;
+  // Every backup stays until `monthlyAfter`, and then one per month until `keep`. Each trial adds a result object.
   const months = Math.ceil((keepMs - monthlyAfterMs) / Math.max(MONTH_MS, intervalMs));
   const backups = Math.floor(monthlyAfterMs / intervalMs) + 1 + months;
   const trials = verifyIntervalMs === 0

@@ -1,6 +1,9 @@
 /**
  * Warns of what would hold back a recovery, before one is needed. This module does no I/O.
  *
+ * Clusters can share a bucket. If another cluster has its own version of `orders`, or a folder cannot be checked, a
+ * recovery cannot tell which data is newest. An *unlisted* cluster is another cluster outside `previousClusters`.
+ *
  * @module
  */
 import { isTrusted, lastBackupTime, type SeriesContents } from "../../backups/series.ts";
@@ -39,13 +42,19 @@ export function clusterWarnings(concerns: Concerns): string[] {
   });
 }
 
-/** Returns whether a previous cluster has backed up another timeline after `own` started, and after the time `since`. */
+/**
+ * Returns whether a cluster that this cluster replaced still runs its own version of the database. It does if it has
+ * backed up another timeline after `own` started, and after the time `since`.
+ */
 export function isStillWriting(series: SeriesContents, own: Timeline, since: number): boolean {
   if (series.origin !== "previous" || series.ended !== undefined) return false;
   return series.timeline?.start !== own.start && lastBackupTime(series) > Math.max(own.start, since);
 }
 
-/** Returns whether an unlisted cluster has a later timeline than `own`, and has not purged it. */
+/**
+ * Returns whether an unlisted cluster has recovered or taken over the database after `own` started. A version that the
+ * cluster has purged, as at the end of a rehearsal, no longer competes.
+ */
 export function hasLaterTimeline(series: SeriesContents, own: Timeline): boolean {
   return !isTrusted(series) && series.ended === undefined && (series.timeline ?? own).start > own.start;
 }

@@ -2,6 +2,9 @@
  * Maintains the operator's view of one bucket. Each *round* checks access to the bucket, lists it if a list
  * is due, looks for databases that exist only as backups (the *survey*), and removes expired backups.
  *
+ * Each step reports its own problem, because a bucket can work in part. A bucket that refuses writes still serves
+ * restores, and a bucket that refuses deletes still takes backups.
+ *
  * @module
  */
 import { type BackupSettings, PATHS_SHOWN } from "../../api/backups.ts";
@@ -29,6 +32,7 @@ const PROBE = "_probe.age";
 /** A list of the whole bucket costs one request for every 1,000 objects. */
 const LIST_INTERVAL_MS = 3_600_000;
 const RETRY_BASE_MS = 2_000;
+/** How often and how long a round checks whether the resources and the servers' databases are known. */
 const INFORMED_MS = { step: 500, limit: 10_000 } as const;
 
 /** Options for a {@linkcode BucketConnection}. */
@@ -83,6 +87,7 @@ export class BucketConnection {
   /** When the whole bucket last became due for a list, in monotonic milliseconds and as a tick. */
   #due = { at: LONG_AGO, since: ANY_LIST };
   #isListing = false;
+  /** Whether the probe object was deleted since it was written, which shows that the credentials allow deletes. */
   #mayDelete = false;
   /** Whether the last round ended with a `problem`. */
   #isBackingOff = false;
@@ -158,12 +163,16 @@ export class BucketConnection {
   /** Returns false if the bucket has failed, or the servers and resources were not known. */
   async #round(open: () => Promise<Bucket>): Promise<boolean> {
     const { clock, onChecked } = this.options;
+    // Until the next list is due, `since` stays the same, so the catalog skips the folders that it has listed.
     if (clock.monotonic() - this.#due.at >= LIST_INTERVAL_MS) {
       this.#due = { at: clock.monotonic(), since: this.opened?.catalog.tick() ?? ANY_LIST };
     }
     const { at, since } = this.#due;
     const catalog = await this.owner.announcing(() => this.#check(open, since));
     if (catalog !== undefined) await this.owner.announcing(() => this.#listOthers(catalog, since));
+
+    // Until the servers and the resources are known, a live database would seem lost, and a backup in use would seem
+    // unused. So the survey and the expiry wait for both.
     const isInformed = catalog !== undefined && await this.#becomesInformed();
     this.#awaited.clear();
     this.survey = this.#survey(isInformed ? catalog : undefined, clock.now() - (clock.monotonic() - at));
@@ -171,6 +180,7 @@ export class BucketConnection {
     if (catalog !== undefined && this.#findMissingClusters(catalog)) this.options.resources.resync("all");
     this.checkedAt = at;
     onChecked();
+
     if (catalog !== undefined && this.isTested) {
       await this.owner.announcing(() => this.#sweep(catalog, isInformed));
     }
@@ -194,7 +204,9 @@ export class BucketConnection {
       this.opened ??= this.#wrap(await open());
       const { catalog, reader } = this.opened;
       reader.prune();
-      // The class advises removing these folders, so it must notice that soon.
+
+      // The class's status advises removing these folders. List them in each round, so that the advice ends soon after
+      // the removal.
       for (const places of [this.unreadable, this.survey?.unclaimed ?? []]) {
         for (const place of places.slice(0, PATHS_SHOWN)) catalog.markStale(place);
       }
@@ -202,8 +214,10 @@ export class BucketConnection {
       await catalog.listTrusted(since, this.signal).finally(() => this.#isListing = false);
       this.ownObjects = catalog.countOwnObjects();
       await this.#readProbe(catalog);
+
       this.isDown = false;
       for (const queue of Object.values(this.#queues)) queue.resume();
+      // A failed write is caught here, so that the bucket does not count as down.
       await this.#test(catalog).catch((error: unknown) => this.fail(error));
       return catalog;
     } catch (error) {
@@ -229,7 +243,8 @@ export class BucketConnection {
   async #test(catalog: BackupCatalog): Promise<void> {
     const { bucket, cluster } = catalog;
     const probe = `${cluster}/${PROBE}`;
-    // A warning must end soon after its fix, even if no Job is due.
+    // Asking for a Job's keys also updates the warning about a role's short sessions. That warning must end soon after
+    // its fix, even if no Job is due.
     if (!this.isTested || bucket.warning() !== undefined) {
       await bucket.streamerEnv({ direction: "upload", folder: probe, sourceBytes: 0 });
     }
@@ -263,7 +278,7 @@ export class BucketConnection {
     this.#findMissingClusters(catalog);
   }
 
-  /** Returns whether they have changed. */
+  /** Updates `missingClusters`, and returns whether the list has changed. */
   #findMissingClusters(catalog: BackupCatalog): boolean {
     const before = this.missingClusters;
     this.missingClusters = missingClusters(this.options, catalog);
@@ -301,6 +316,7 @@ export class BucketConnection {
       }
       if (!this.#mayDelete) await catalog.bucket.delete(`${catalog.cluster}/${PROBE}`, this.signal);
       this.#mayDelete = true;
+      // If the sweep was skipped, this round does not show that expired backups can be removed again.
       if (isInformed) this.expiryProblem = undefined;
     } catch (error) {
       this.expiryProblem = sentence(messageOf(error));

@@ -1,6 +1,10 @@
 /**
  * Decides what to remove of one database's backups. This module does no I/O.
  *
+ * A backup can be the last copy of the data, so age alone never removes it. If the server of `orders` has been lost for
+ * a month, its backups are all too old, but a recovery needs them. Backups therefore expire only if a server still has
+ * the database, or an *end marker* in the bucket says that the operator purged it.
+ *
  * @module
  */
 import type { BackupSettings } from "../../api/backups.ts";
@@ -56,7 +60,9 @@ export interface Expiry {
 export function expiryOf(
   { series, hasBackupsElsewhere, database, resource, scope, settings, now }: BackedUpDatabase,
 ): Expiry {
+  // Classes can share a cluster's folder. Another class's backups and end markers are not this class's to act on.
   const ownIn = (each: SeriesContents) => each.backups.filter((backup) => scope.includes(backup.database));
+  // With `keepsLast`, the last good backups stay at any age.
   const expired = (backups: Backup[], keepsLast: boolean, ended: SeriesContents[] = []) =>
     [...expiryTimes(backups, { now, settings, database, keepsLast, ended, hasBackupsElsewhere })]
       .filter(([, at]) => at <= now)
@@ -66,29 +72,38 @@ export function expiryOf(
     ...ended.map((series) => ({ series, file: END_MARKER })),
     ...series.map((series) => ({ series, file: DISMISSAL })),
   ];
+
+  // No server was seen to have the data. Without an end marker, the database may be lost and await a recovery.
   if (database === undefined) {
     return {
       backups: expired(ended.flatMap(ownIn), false, ended),
       leftovers: ended.flatMap(({ incomplete }) => incomplete),
+      // A marker goes last. Without it, the remaining backups would look like a lost database that awaits recovery.
       markers: markers.filter(({ series }) =>
         !hasBackupsElsewhere && series.lastBackupAt === undefined && series.incomplete.length === 0
       ),
     };
   }
-  // A lost database that has returned must not decide about the backups of the one that replaced it.
+
+  // Suppose that `orders` was recovered on server B, and now only its outdated database on server A is seen. B's
+  // backups are `later`. The last good ones stay, whatever the policy of A's database.
   const { own = [], later = [] } = Object.groupBy(
     series.flatMap(ownIn),
     (each) => isOfSuccessor(each, database) ? "later" : "own",
   );
   const current = own.filter((backup) => isBackupOf(tenantIn(database), backup, scope.recovery, [database]));
+  // A locked or retained database has no resource, and keeps its last backups.
   const isWanted = resource === undefined || backupPolicyOf(resource) === "Scheduled";
+  // The end marker is written before the drop, so it stays while the database is locked or is being deleted.
   const isBack = resource !== undefined && !isTerminating(resource) && database.state === "Available";
   return {
     backups: [
       ...expired(later, true),
       ...expired(current, isWanted),
+      // An earlier tenant's backups, as from before an adoption. They all expire.
       ...expired(own.filter((each) => !current.includes(each)), false),
     ],
+    // A failed attempt has no manifest to name its class, so the database's own tags decide.
     leftovers: scope.includes(database) ? series.flatMap(({ incomplete }) => incomplete) : [],
     markers: isBack ? markers : [],
   };
@@ -99,14 +114,19 @@ export function isInUse({ id, namespace }: Folder, object: ExternalDatabase, now
   if (object.metadata.namespace !== namespace) return false;
   const { transfer, internal, endpoint } = object.status ?? {};
   const isRecent = (time = "") => now - phaseTime({ time }) < REQUEST_EXPIRY_MS;
+
+  // A new resource is to be filled from this backup, and its copy may not have begun yet.
   if (
     backupIdOf(specOf(object).restoreFrom?.point) === id && endpoint === undefined &&
     isRecent(object.metadata.creationTimestamp)
   ) {
     return true;
   }
+
   return [transfer, internal?.scheduledTransfer].some((each) => {
+    // The check has passed, and the request for the restore itself may follow.
     if (each?.phase === "Checked") return each.source?.backup === id && isRecent(each.time);
+    // A running backup has no manifest yet, so it looks like a failed attempt. A restore or a trial reads its source.
     return isOpen(each) && (each.backup === id || each.source.backup === id);
   });
 }

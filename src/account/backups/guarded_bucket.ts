@@ -1,6 +1,9 @@
 /**
  * Gives a bucket's requests their deadlines, and lets only the leader change it, and only in its cluster's folder.
  *
+ * Clusters can share a bucket. A cluster that rehearses a recovery reads production's backups, and must never change
+ * them.
+ *
  * @module
  */
 import { type Bucket, BucketError } from "../../backups/bucket.ts";
@@ -59,6 +62,7 @@ export function guardedBucket(bucket: Bucket, cluster: string, clock: Clock, fen
     delete: (key, signal) => change(key, signal, (s) => bucket.delete(key, s)),
     abortUploads: (folder, signal) => change(folder, signal, (s) => bucket.abortUploads(folder, s)),
     async streamerEnv(task) {
+      // A Job's upload does not pass through `write`, so its folder is checked before the Job gets keys.
       if (task.direction === "upload") requireOwn(task.folder);
       return await bucket.streamerEnv(task);
     },

@@ -1,6 +1,10 @@
 /**
  * A class's bucket, as its resources and its status see it.
  *
+ * The keeper lasts as long as the account, and replaces its connection (`connection.ts`) when the class names another
+ * bucket. It also writes the markers, without which a database that was purged or given up would seem to await
+ * recovery.
+ *
  * @module
  */
 import type { BackupSettings } from "../../api/backups.ts";
@@ -125,13 +129,18 @@ export class BackupKeeper {
       isReading = true,
     } = this.#connection ?? {};
     const { isListed, isFullyListed, folders, unlistable, bucket } = opened?.catalog ?? {};
+
+    // Before a create, the bucket is checked for earlier backups under the resource's name. During an outage, the last
+    // full list serves for that check, so an outage stops creates only if there is no such list.
     const outage = isFullyListed ? undefined : problem;
     const resources = [...this.options.resources.own()];
+    // Count only the resources whose own policies allow scheduled backups.
     const databases = resources.filter((each) => whyUnwanted(each) === undefined);
     const requested = resources.flatMap(({ status }) =>
       status?.restorePoints?.filter((each) => each.requested) ?? []
     );
     const warnings = [limitWarning(this.settings, databases.length, requested.length), bucket?.warning()];
+
     return {
       url: this.settings.url,
       isListed: isListed === true,
@@ -165,7 +174,9 @@ export class BackupKeeper {
       otherFolders = "pending",
       missingClusters = [],
     } = this.#connection ?? {};
+    // `series: undefined` means that the backups are not known yet, and not that there are none.
     if (!opened?.catalog.isListed) return { settings, problem, series: undefined };
+
     const read = opened.reader.view(this.#latest(object), isDown, otherFolders);
     if (read !== undefined) {
       return {
@@ -200,6 +211,7 @@ export class BackupKeeper {
     await this.#request(async (catalog) => {
       await catalog.listName({ namespace, name }, "trusted", ANY_LIST, signal);
       const time = this.#markerTime(catalog, databaseKey);
+      // A cluster writes only to its own folder, so the marker for a previous cluster's series goes there too.
       const paths = catalog.ofDatabase(databaseKey).filter(isTrusted).map((each) =>
         seriesIn(catalog.cluster, each)
       );
@@ -217,11 +229,14 @@ export class BackupKeeper {
     const tags = { [TAG.cluster]: clusterId, [TAG.namespace]: namespace, [TAG.namespaceUid]: namespaceUid };
     await this.#request((catalog) => {
       const known = catalog.ofDatabase(series.databaseKey).filter(({ timeline }) => timeline !== undefined);
-      // Beside a listed cluster's backups, a person has not decided about an unlisted one's later timeline.
+      // The marker covers the timelines up to the one that it names. If this or a previous cluster has backups, the
+      // tenant has decided about those backups, and not about a later timeline in any other cluster.
       const meant = known.some(isTrusted) ? known.filter(isTrusted) : known;
       const timeline = formatTimeline(latestTimeline(meant.map(({ timeline }) => timeline)));
+
       const [path, time] = [seriesIn(catalog.cluster, series), this.#markerTime(catalog, series.databaseKey)];
       const before = catalog.ofDatabase(series.databaseKey).find((each) => each.series === path);
+      // This marker overwrites the last one, so carry over the time of an earlier restore.
       const restoredAt = reason === "Restored" ? time : before?.restoredAt;
       const dismissal: Dismissal = { reason, time, restoredAt, tags: { ...tags, [TAG.timeline]: timeline } };
       return catalog.write(`${path}/${DISMISSAL}`, dismissal, signal);
@@ -265,6 +280,7 @@ export class BackupKeeper {
     try {
       return await work(connection.opened.catalog, connection.opened.reader);
     } catch (error) {
+      // One missing or damaged object is no outage, but the catalog may be out of date.
       if (error instanceof BucketError && error.kind === "unavailable") connection.fail(error);
       if (error instanceof BucketError) connection.requestRound();
       throw error;

@@ -1,6 +1,12 @@
 /**
  * Lists and reads what each resource needs of the bucket.
  *
+ * Reading a whole bucket is slow, so each resource waits only for the series that concern it. It sees nothing until
+ * they are read. Otherwise, `orders` in a rebuilt cluster would seem to have no backups, and would get an empty
+ * database.
+ *
+ * A series is *trusted* if this cluster or one in `previousClusters` wrote it. Any other cluster is *unlisted*.
+ *
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
@@ -76,20 +82,26 @@ export class ResourceReader {
     if (!this.#isLoaded(object, need, all)) {
       this.queues[laneOf(object, need, all)].add(uid, () => this.#serve(uid), () => this.resources.wake(uid));
     }
+
+    // A partial view would look as if backups were missing.
     if (!this.catalog.isNameListed(object.metadata) || all.some(({ reading }) => reading === "unread")) {
       return undefined;
     }
+    // A resource with a database can go on with what was last read. A new resource is deciding whether to start empty.
     if (need.isNew) {
       // During an outage, fall back to the last full list. It lacks only what other clusters have written
       // since.
       const hasList = need.loadedSince !== ANY_LIST || (isBucketDown && this.catalog.isFullyListed);
       if (!hasList || all.some(({ reading }) => reading === "outdated")) return undefined;
     }
+
+    // An unlisted cluster may have newer data, which blocks a recovery. So the view says if such a series is unread.
     const unread = [...earlier, ...related].filter((each) => !isTrusted(each) && each.reading !== "read");
     if (unread.length > 0) this.#readOthers(object, need, unread);
     const failed = need.haveOthersFailed ? unread.map(({ cluster }) => cluster) : [];
     return {
       series: [...own, ...earlier.filter(isTrusted)],
+      // A series that is still unread may have an end marker, which says that its database was purged.
       unended: earlier.filter((each) => isUnended(each) && each.reading !== "unread"),
       related,
       otherFolders: unread.length > 0 && !need.haveOthersFailed ? "pending" : otherFolders,
@@ -97,7 +109,7 @@ export class ResourceReader {
     };
   }
 
-  /** Queues this apart from the resource's own series, so that another cluster's folder cannot stop its backups. */
+  /** Reads unlisted clusters' series in a separate task, so that a failure there cannot stop the resource's backups. */
   #readOthers(object: ExternalDatabase, need: Need, series: readonly SeriesContents[]): void {
     const { uid } = object.metadata;
     const read = async () => {
@@ -109,6 +121,7 @@ export class ResourceReader {
         throw error;
       }
     };
+    // A resource that is not Ready may need these series for a recovery.
     const lane = storedCondition(object, "Ready")?.status === "True" ? "others" : "waiting";
     this.queues[lane].add(`${uid}/others`, read, () => this.resources.wake(uid));
   }
@@ -123,6 +136,7 @@ export class ResourceReader {
   /** Lists and reads the resource's series now, bypassing the queues. Does nothing if they are up to date. */
   async load(object: ExternalDatabase, signal: AbortSignal): Promise<void> {
     const need = this.#needOf(object);
+    // During the requests, an annotation can change, or another list can show new documents.
     while (!this.#isLoaded(object, need, this.#seriesOf(object, need).all)) {
       const { since, isNew } = need;
       await this.catalog.listName(object.metadata, isNew ? "all" : "trusted", since, signal);
@@ -162,6 +176,7 @@ export class ResourceReader {
     const keys = new Set([...ownKeys, ...earlier.filter(isTrusted).map(({ databaseKey }) => databaseKey)]);
     const related = [...keys].flatMap((key) => this.catalog.ofDatabase(key));
     // A series under another name can have a later timeline, or say which tenant has taken an inherited database.
+    // A new resource also needs unlisted clusters' series with its name, because they can keep it from starting empty.
     const all = new Set([...related.filter(isTrusted), ...isNew ? earlier : []]);
     return { own, earlier, related, all: [...all] };
   }
@@ -184,9 +199,13 @@ export class ResourceReader {
   }
 }
 
+/** Returns how soon a resource needs its series. */
 function laneOf(object: ExternalDatabase, need: Need, series: readonly SeriesContents[]): Lane {
   if (isUnanswered(object) || openTransfer(object) !== undefined || isTerminating(object)) return "urgent";
+  // A new resource with earlier backups probably awaits a recovery. A rebuilt cluster has many such resources, and an
+  // ordinary create must not queue behind them.
   if (need.isNew) return series.some(isUnended) ? "waiting" : "urgent";
+  // A user has changed the reconcile or transfer annotation.
   if (need.loadedSince !== need.since) return "urgent";
   return storedCondition(object, "Ready")?.status === "True" ? "routine" : "waiting";
 }

@@ -1,6 +1,12 @@
 /**
  * Finds what a class reports about its bucket: the databases that have only backups left, and other clusters' folders.
  *
+ * Suppose that a cluster and its server are lost, and nobody applies `orders` in the new cluster. No resource can
+ * report that its data is missing. So the class compares the bucket with its servers, and lists `orders` as
+ * `unrecovered`.
+ *
+ * A series is *trusted* if this cluster or one in `previousClusters` wrote it. Any other cluster is *unlisted*.
+ *
  * @module
  */
 import { type ClassBackupsStatus, MAX_PATHS } from "../../api/backup_schema.ts";
@@ -53,9 +59,11 @@ export function survey(
   const recorded = new Set([...resources.all()].map((object) => ownKeyOf({ object })));
   const names = new Set([...resources.all()].map(({ metadata }) => keyText(metadata)));
   const missed = missedSeries(options, catalog);
+  // A resource that records a database reports the loss itself.
   const absent = catalog.all.filter((each) =>
     (isTrusted(each) || missed.has(each)) && !live.has(each.databaseKey) && !recorded.has(each.databaseKey)
   );
+
   const unrecovered: BucketSurvey["unrecovered"] = [];
   const unclaimed: SeriesContents[] = [];
   const takenOver: BucketSurvey["takenOver"][number][] = [];
@@ -69,7 +77,9 @@ export function survey(
       complete = false;
       continue;
     }
+
     const newest = latestSeries(series);
+    // A purged database is not lost.
     if (!isUnended(newest) || !resources.isWatched(newest.namespace)) continue;
     // Backups that cannot be read may be this class's.
     const database = newest.backups[0]?.database;
@@ -77,12 +87,18 @@ export function survey(
     const withBackups = series.filter(({ lastBackupAt }) => lastBackupAt !== undefined);
     const isDismissed = newest.dismissals.length > 0;
     const problem = inventory.errorOf(databaseKey);
+
+    // A database that has migrated to another cluster is not offered for recovery, because its backups here are old.
     const takers = isDismissed ? [] : takersOf([...everywhere, ...successors], clock.now());
     takenOver.push(...takers.map((cluster) => ({ cluster, name: keyText(newest) })));
     if (takers.length > 0) continue;
+
+    // The class advises removing unclaimed backups. It must not do so if their owner is unknown, if a server has an
+    // unreadable record of the database, or if a resource with this name may still want them.
     if (database !== undefined && problem === undefined && (isDismissed || !names.has(keyText(newest)))) {
       unclaimed.push(...withBackups.filter(isTrusted));
     }
+    // The tenant does not need the database back.
     if (isDismissed) continue;
     unrecovered.push({
       namespace: newest.namespace,
@@ -93,6 +109,7 @@ export function survey(
       ...(problem && { problem: oneLine(sentence(problem)) }),
     });
   }
+
   // A cluster that has missed two backups in a row has probably stopped.
   const concerns = concernsOf(options, catalog, listedAt - 2 * intervalMs, require);
   return {
@@ -105,11 +122,15 @@ export function survey(
   };
 }
 
-/** Returns the series of the databases that only unlisted clusters have backed up, and that a resource has started without. */
+/**
+ * Returns the series of the databases that only unlisted clusters have backed up, and that a resource has started
+ * without. For example, a rebuilt cluster gave `orders` an empty database before its class had the bucket.
+ */
 function missedSeries({ resources, inventory }: SweepOptions, catalog: BackupCatalog): Set<SeriesContents> {
   const isForeign = ({ databaseKey }: SeriesContents) =>
     !catalog.ofDatabase(databaseKey).some((each) => isTrusted(each) && each.lastBackupAt !== undefined);
   return new Set(
+    // Skip adopted and observed databases, and the plugin's copies. They did not start empty in place of lost data.
     [...resources.own()].filter(reportsLostDatabases).flatMap((object) => {
       const database = inventory.get(object.status?.providerId ?? "");
       return catalog.named(object.metadata).filter((each) => predates(each, database) && isForeign(each));
@@ -137,6 +158,7 @@ function concernsOf(
   for (const object of resources.own()) {
     const own = parseTimeline(object.status?.internal?.timeline);
     for (const series of catalog.ofDatabase(ownKeyOf({ object }) ?? "")) {
+      // `require` returns false until the series has been read. Only its documents show its timeline.
       if (isStillWriting(series, own, since) && require([series])) writing.push(series.cluster);
       if (!isTrusted(series) && require([series]) && hasLaterTimeline(series, own)) {
         later.push(series.cluster);
@@ -146,22 +168,32 @@ function concernsOf(
   return { writing, later };
 }
 
-/** Returns the entries of `previousClusters` that have written nothing to a listed bucket. */
+/**
+ * Returns the entries of `previousClusters` that have written nothing to a listed bucket. The ID or the bucket's URL
+ * may be mistyped, and it would then seem that there is nothing to recover.
+ */
 export function missingClusters(
   { scope, inventory, resources }: SweepOptions,
   catalog: BackupCatalog,
 ): string[] {
   const live = liveDatabases(inventory);
-  // A rebuilt cluster can have the lost one's ID, so the backups that it may have taken itself prove nothing.
+
+  // A rebuilt cluster can have the lost cluster's ID, and so share its folder. The backups that the rebuilt cluster
+  // took itself do not show that the URL is right, so only a series from before the rebuild counts.
   const isEarlier = (series: SeriesContents) => {
     if (series.origin !== "own") return true;
     const database = inventory.get(live.get(series.databaseKey) ?? "");
+    // A lost or recovered database counts. A purged database may have been created since the rebuild.
     if (database === undefined) return !catalog.has(series, END_MARKER);
     if (lastRecovery(database) !== undefined) return true;
     const owner = resources.latest(database.tags[TAG.uid] ?? "");
+    // A database without a resource may have survived the lost cluster. If it is locked, it may instead have been
+    // created and deleted since the rebuild.
     if (owner === undefined) return database.state !== "Locked";
+    // A survivor that a resource has taken back gets new backups, so it needs a backup from before that resource.
     return TAG.undeletedFrom in database.tags && hasBackupBefore(catalog, series, owner);
   };
+
   const found = new Set(catalog.all.filter(isEarlier).map(({ cluster }) => cluster));
   return scope.recovery?.previousClusters?.filter((id) => !found.has(id)) ?? [];
 }
@@ -178,6 +210,7 @@ function hasBackupBefore(
   });
 }
 
+/** Describes each unlisted cluster, so that an administrator can recognize it. A renamed database counts once. */
 function otherClusters(catalog: BackupCatalog, require: Require): BucketSurvey["otherClusters"] {
   const others = catalog.all.filter((each) =>
     !isTrusted(each) && each.lastBackupAt !== undefined && !each.isRenamed

@@ -1,6 +1,9 @@
 /**
  * Removes expired backups, and what failed attempts have left. Their resource may be gone, so no statechart does this.
  *
+ * `expiry.ts` decides what has expired. It works from a cache, and a removal cannot be undone. So the sweep lists a
+ * database's folders again, and repeats the decision before each removal.
+ *
  * @module
  */
 import type { BackupSettings } from "../../api/backups.ts";
@@ -44,15 +47,18 @@ export async function sweep(
     ![...resources.all()].some((each) =>
       isInUse(folder, resources.latest(each.metadata.uid) ?? each, clock.now())
     );
+
   const expiryNow = (databaseKey: string) => {
     const database = inventory.get(ids.get(databaseKey) ?? "");
     const resource = resources.latest(database?.tags[TAG.uid] ?? "");
     const series = ownSeries(databaseKey);
     // If a database is on no server and was not purged, its backups never expire, so they need not be read.
+    // A series without backups is still read, because it can have a marker to remove.
     const mayExpire = database !== undefined ||
       series.some((each) => catalog.has(each, END_MARKER) || each.lastBackupAt === undefined);
     return expiryOf({
       series: mayExpire && require(series) ? series : [],
+      // A folder that was not fully listed may have backups too.
       hasBackupsElsewhere: !catalog.isFullyListed ||
         catalog.ofDatabase(databaseKey).some(({ origin, lastBackupAt }) =>
           origin !== "own" && lastBackupAt !== undefined
@@ -64,6 +70,7 @@ export async function sweep(
       now: clock.now(),
     });
   };
+
   for (const databaseKey of new Set(catalog.all.map((series) => series.databaseKey))) {
     const { backups, leftovers } = expiryNow(databaseKey);
     if ([...backups, ...leftovers].some(isFree)) {
@@ -72,8 +79,10 @@ export async function sweep(
       for (const series of ownSeries(databaseKey)) await catalog.listName(series, "trusted", since, signal);
       await catalog.readSeries(ownSeries(databaseKey), "all", signal);
     }
+
     for (const due of [...backups, ...leftovers]) {
-      // Unlike the other documents, a description is read only when it is needed.
+      // After a rollback, what a newer operator wrote must stay. The catalog has not read the description, so its
+      // format is checked here.
       if (!isFree(due) || await catalog.isNewer(`${due.folder}/${FILES.description}`, signal)) continue;
       // During the earlier removals, an attempt may have committed, or a trial may have failed.
       const current = expiryNow(databaseKey);
@@ -82,8 +91,10 @@ export async function sweep(
       }
       await remove(catalog, due, signal);
       log.log("info", "Removed an expired or incomplete backup", { code: "BackupRemoved", path: due.folder });
+      // A failed upload can leave parts, which no list of objects shows.
       if (leftovers.includes(due)) await catalog.bucket.abortUploads(due.folder, signal);
     }
+
     for (const { series, file } of expiryNow(databaseKey).markers) {
       const key = `${series.series}/${file}`;
       if (catalog.has(series, file) && !await catalog.isNewer(key, signal)) await catalog.delete(key, signal);
@@ -96,6 +107,7 @@ export function liveDatabases({ databases }: Inventory): Map<string, string> {
   return new Map(databases.filter(hasLiveData).map((each) => [databaseKeyOf(firstIdOf(each)), each.id]));
 }
 
+/** A failed database, or the old database of a move, is no proof that the data is safe on a server. */
 function hasLiveData(database: Database): boolean {
   return ["Available", "Modifying", "Locked"].includes(database.state) && !isLeftBehind(database);
 }

@@ -431,6 +431,8 @@ export class ProviderClient {
     pending: PendingCall<T> & { id: string },
     kind: MutationKind,
   ): Promise<TimedResponse<T>> {
+    // A change is based on the operation's last read. The mutex refuses it if the tags were written since that read,
+    // and a cloud provider can refuse it if the database no longer has this `identifier`.
     const { sentAt: readAt = this.#o.clock.monotonic(), identifier } =
       pending.context.reads?.get(pending.id) ?? {};
     const permit = this.#mutex.permit(pending.id, kind, {
@@ -442,11 +444,13 @@ export class ProviderClient {
       permit.acquire();
     };
     const call = (o: CallOptions) => pending.call({ ...o, identifier });
+
     try {
       const response = await this.#traced({ ...pending, call, precondition, readAt });
       permit.release();
       return response;
     } catch (error) {
+      // A request that was never sent cannot take effect later, so it must not delay the next change.
       permit.release(error instanceof NotSentError ? undefined : error);
       throw error;
     }
@@ -486,16 +490,20 @@ export class ProviderClient {
       account.onCall?.(finished);
       context.onCall?.(finished);
     };
+
     const send = async () => {
       if (prepare !== undefined) await prepare();
       const sentAt = clock.monotonic();
       let sent = false;
+      // The provider calls this just before it sends a mutation. While the call waited, the resource may have changed,
+      // or this process may have lost the Lease.
       const beforeSend = precondition === undefined ? undefined : () => {
         precondition();
         beforeSending(() => account.fence());
         beforeSending(() => account.assertMutable?.(readAt, ignoresClass));
         sent = true;
       };
+
       if (precondition !== undefined) this.#mutations++;
       let outcome = "ok";
       try {
@@ -519,6 +527,9 @@ export class ProviderClient {
             if (limiter.pauses > 1) account.onThrottled?.(failure);
           }
         } else outcome = "notSent";
+        // The next leader must wait for a request that may still take effect. With `sent`, the outcome `notSent` means
+        // that the call ended without a provider's error, as when it was aborted.
+        // `exists` counts too: an earlier create may have made a database that lookups do not show yet.
         if (sent && ["unknown", "exists", "notSent"].includes(outcome)) account.onUnknownOutcome?.();
         report({ verb, outcome, sentAt, request, error: failure });
         throw failure;
@@ -529,6 +540,7 @@ export class ProviderClient {
         metrics.cloudCall({ provider: this.name, databaseClass }, verb, outcome, seconds);
       }
     };
+
     const sendInPool = () => this.shares.withConnection(this.#poolOf(verb, id), context, send);
     // Keep the caller's trace context. Otherwise, a queued call would join the trace of the call that ran
     // before it.

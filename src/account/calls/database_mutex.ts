@@ -68,6 +68,7 @@ export class DatabaseMutex {
       acquire: () => {
         if (acquired) return;
         if (this.#inFlight.has(id)) throw conflict("is in progress");
+        // An earlier update, such as the last owner's password, could take effect after this update and overwrite it.
         if (kind === "values" && this.#isWithin(this.#pendingUpdates, id)) {
           throw conflict("may still take effect");
         }
@@ -90,6 +91,7 @@ export class DatabaseMutex {
         if (!acquired) return;
         this.#inFlight.delete(id);
         if (tags && (error === undefined || isUnknown(error))) this.#noteTagged(id);
+        // After a timeout, the provider may still apply the request, so conflicting changes stay blocked for a while.
         if (!isUnknown(error)) return;
         const until = this.clock.monotonic() + this.effectBoundMs();
         if (tags) this.#pendingTags.set(id, until);

@@ -184,12 +184,14 @@ export class RateLimiter {
       try {
         const value = await work();
         this.pauses = 0;
+        // After throttling, the concurrency grows back by about one for each full window of successful calls.
         this.#window = Math.min(this.concurrency, this.#window + 1 / this.#window);
         return value;
       } finally {
         this.running--;
       }
     };
+    // Taking the permit has already cost a token, so the operation's first call gets that token back.
     if (permit?.prepaid && this.#rate > 0) this.#tokens += 1;
     if (permit) permit.prepaid = false;
     return this.#enqueue(needsPermit && !permit ? priority : undefined, signal, call);

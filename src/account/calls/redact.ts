@@ -6,8 +6,9 @@
 import { ProviderError } from "../../providers/provider.ts";
 
 /**
- * A shorter password was chosen by a tenant, and can be an ordinary word of the message, which a placeholder would
- * reveal. Only database servers take those, and they get only a hash.
+ * A shorter password is not redacted. A tenant chose it, so it can be an ordinary word of the message, and a
+ * placeholder in that word's place would reveal it. Only database servers accept such passwords, and they get only a
+ * hash.
  */
 const MIN_LENGTH = 16;
 

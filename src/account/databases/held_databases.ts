@@ -33,11 +33,13 @@ function describe(database: Database): HeldDatabase {
     id,
     state,
     ...(namespace && name && { resource: printable(`${namespace}/${name}`, 317) }),
+    // A returned database is purged only with the database that replaced it, so it has no time of its own.
     ...(lock && state !== "Returned" && { purgeAt: lock.purgeAt }),
   };
 }
 
 function stateOf(database: Database): HeldDatabase["state"] {
+  // A recovery replaced the database, and its server came back. It also counts as left behind, so this comes first.
   if (database.transfers?.left?.hasReturned) return "Returned";
   if (isLeftBehind(database)) return "Moved";
   if (database.lock !== undefined) return "Deleted";

@@ -16,7 +16,7 @@ import { taggedSecrets } from "../../resource/model/policies_tag.ts";
 import { shortChecksum } from "../../util/checksum.ts";
 import { equal } from "../../util/equal.ts";
 
-/** A database with a resource's tags. One that cannot be read still counts, or an empty one would take its place. */
+/** A database with a resource's tags. An unreadable database counts too, or its resource would get an empty one. */
 export interface InventoryEntry extends Pick<Database, "id" | "tags"> {
   readonly database?: Database;
   readonly error?: string;
@@ -59,6 +59,7 @@ export class Inventory {
     partial = false,
     unreadable: readonly UnreadableDatabase[] = [],
   ): void {
+    // A list can be older than a response. It must not bring back a purged database, or hide a new database.
     for (const [id, at] of this.#updatedAt) if (at < asOf) this.#updatedAt.delete(id);
     const listed = new Map([...databases].map((database) => [database.id, database]));
     const omitted = partial ? [] : [...this.#byId.keys(), ...this.#kept.keys()];
@@ -93,7 +94,10 @@ export class Inventory {
     return this.#byId.get(id)?.database;
   }
 
-  /** Returns the databases that have had a transfer, and that are the database with this first ID before or after a move. */
+  /**
+   * Returns the *sides* of a database: after `orders` has moved from server A to B, both servers have a database with
+   * this first ID. A database that never had a transfer is omitted.
+   */
   sidesOf(id: FirstId): Database[] {
     return (this.#byKey.get(databaseKeyOf(id)) ?? []).flatMap(({ database }) =>
       database?.transfers ? database : []
@@ -102,6 +106,7 @@ export class Inventory {
 
   /** Returns the IDs of the databases with the live data for this key in the bucket. They can be locked or retained. */
   holdersOf(databaseKey: string): string[] {
+    // An entry without `database` could not be read, so it may have the live data.
     return (this.#byKey.get(databaseKey) ?? [])
       .filter(({ database }) => database === undefined || isLiveSide(database)).map(({ id }) => id);
   }
@@ -121,6 +126,7 @@ export class Inventory {
     if (database && isReleased(database)) this.#kept.set(id, database);
     else this.#kept.delete(id);
     if (database?.lock) this.onLocked(database);
+
     const known = this.#byId.get(id);
     if (known !== undefined) {
       // The actor's cache also keeps the object of an unchanged database, so the two share its memory.
@@ -133,6 +139,7 @@ export class Inventory {
       this.#byId.delete(id);
       this.onChange(resourceOf(known));
     }
+    // A database that is being dropped has no data that a resource could get back.
     if (database !== undefined && database.state !== "Deleting") {
       this.#index({ id, tags: database.tags, database });
     }
@@ -147,7 +154,10 @@ export class Inventory {
   }
 }
 
-/** Returns one key for the resource that the tags name, if they name one, one for each of its Secrets, and one that no move changes. */
+/**
+ * Returns the keys under which a database is found: its resource's name, each of its Secrets, and its key in the
+ * bucket, which no move changes. A database whose tags name no resource has no keys.
+ */
 function keysOf(entry: InventoryEntry): ReadonlySet<string> {
   const { [TAG.namespace]: namespace, [TAG.crName]: name, [TAG.uid]: uid } = entry.tags;
   if (namespace === undefined || name === undefined || uid === undefined) return new Set();

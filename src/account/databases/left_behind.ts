@@ -1,5 +1,9 @@
 /**
- * Relates the databases that moves have left behind to the ones in service.
+ * Relates the databases that moves have left behind to the databases in service.
+ *
+ * If `orders` moves from server A to B and then to C, three databases have the same first ID. A's record names only B,
+ * and names nothing if A was lost and `orders` was recovered. So the databases are matched by first ID, and ordered by
+ * generation. The result decides which old database is locked or purged, and who may restore it.
  *
  * @module
  */
@@ -57,11 +61,12 @@ function generationOf({ transfers }: Database): number {
 
 /** Returns the database that has taken an old one's place, after any number of moves, if the account has seen it. */
 export function successorOf(inventory: Inventory, old: Database): Database | undefined {
+  // `copy` marks an incomplete database. A recovery's target has replaced nothing until it is complete.
   const later = inventory.sidesOf(firstIdOf(old)).filter((each) =>
     each.id !== old.id && !isLeftBehind(each) && generationOf(each) >= generationOf(old) &&
     !each.copy?.move?.isRecovery
   ).sort((a, b) => generationOf(b) - generationOf(a));
-  // A further move may be filling its target.
+  // Prefer a complete database, because a further move may still be filling its target.
   return later.find(({ copy }) => copy === undefined) ?? later[0];
 }
 
@@ -72,9 +77,11 @@ export function completedMoveAfter(
   scope: ClassScope,
 ): CompletedMove | undefined {
   const generation = generationOf(old);
-  // Another tenant's import can have the ID of a dropped one.
+  // An import's ID comes from its name, so another tenant's import can reuse the ID of a dropped database.
   if (next.handmade && old.tags[TAG.namespace] !== next.tags[TAG.namespace]) return undefined;
-  // Another cluster can have rehearsed a recovery.
+  // Only a recovery in this class's scope counts. Another cluster's rehearsal must not get the real database locked.
+  // A recovery supersedes a lower generation on any server. A move names its source, and gives both the same
+  // generation.
   return next.transfers?.completedMoves?.find((each) =>
     each.isRecovery
       ? scope.includes(next) && each.generation > generation
@@ -95,10 +102,11 @@ export function lastLeftBehind(inventory: Inventory, old: Database): Database {
 }
 
 /**
- * Returns the old databases that are a holder's restore points. They are those of its own moves, and those of a lost
- * database whose place it took. None comes from another namespace.
+ * Returns the old databases that are a holder's restore points. They come from the holder's own moves, or from the
+ * moves of a lost database whose place the holder took. None comes from another namespace.
  */
 export function leftBehindOf(inventory: Inventory, holder: PointHolder): Database[] {
+  // `kept` has the locked and retained databases. A move ends by locking or retaining its old database.
   if (inventory.kept.size === 0) return [];
   const { id, firstId, namespace, uid, listed = [] } = holder;
   const live = inventory.get(id);
@@ -107,11 +115,16 @@ export function leftBehindOf(inventory: Inventory, holder: PointHolder): Databas
     ...inventory.named(holder).flatMap(({ database }) => database ?? []),
     ...listed.flatMap((each) => inventory.get(each) ?? []),
   ]);
+
   return [...candidates].filter((old) => {
     if (!isLeftBehind(old) || old.tags[TAG.namespace] !== namespace) return false;
     if (isSameDatabase(firstIdOf(old), firstId)) return true;
+
+    // `old` is left from another database. The holder took that database's place if the same resource had both, if its
+    // status already says so, or if the same tenant skipped `old`. Anyone can skip, so a skip alone gives no access.
     const tookItsPlace = old.tags[TAG.uid] === uid || listed.includes(old.id) ||
       (live !== undefined && hasTakenPlaceOf(live, old));
+    // While `old` has a successor, it is the successor's restore point.
     return tookItsPlace && successorOf(inventory, old) === undefined;
   });
 }

@@ -1,6 +1,10 @@
 /**
  * Searches the accounts of all classes for the databases of earlier resources with the same name or Secret name.
  *
+ * If `orders` is deleted and applied again, or is renamed but keeps its Secret, its application expects the earlier
+ * data. The new resource has another UID, and perhaps another class, so without this search it would get an empty
+ * database.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -31,14 +35,17 @@ export function findPredecessors(
   for (const account of accounts) {
     for (const { id, tags, database, error } of candidatesIn(account, object, resourceOf)) {
       if (database && isLeftBehind(database) && !standsForSuccessor(database, object, accounts)) continue;
+
       const className = tags[TAG.className] ?? account.name;
       const home = accounts.find(({ name }) => name === className);
-      // Only its own class learns at once that a database was locked or purged.
+      // Prefer the view of the database's own class, which alone learns at once that it was locked or purged.
       if (home !== undefined && home !== account && listsToo(home, account, id)) continue;
+
       const key = `${id} ${tags[TAG.uid]}`;
       const inAccount = found.get(key)?.inAccount || own === account ||
         (own !== undefined && listsToo(own, account, id));
       if (found.has(key) && account !== home) continue;
+      // A resource that has locked or retained its database has given it up, even if the resource still exists.
       const hasResource = resourceOf(tags[TAG.uid]!) !== undefined && !(database && isReleased(database));
       found.set(key, {
         id,
@@ -68,9 +75,12 @@ function candidatesIn(
     ...inventory.othersNamed(object.metadata),
     ...inventory.servedBy(object.metadata, secrets),
   ];
+
   return entries.filter(({ id, tags, database }) => {
+    // It may be the only sign of the data. The caller decides with `standsForSuccessor`.
     if (database && isLeftBehind(database)) return true;
     const isRequested = [id, database?.identifier, database?.databaseName].includes(requested);
+    // Its resource switched to another database on purpose, so only `spec.providerId` gets it back.
     if (isSuperseded({ tags }) && !isRequested) return false;
     // A replica inherits the tag with the Secret names, but no Secret leads to it.
     const recordedId = resourceOf(tags[TAG.uid]!)?.status?.providerId;
@@ -80,7 +90,8 @@ function candidatesIn(
 
 /**
  * Returns whether the database that a move left behind is the only sign of an earlier resource's data, because no class
- * can see its successor.
+ * can see its successor. For example, `orders` moved from server A to B, and B was then lost. A new `orders` must not
+ * start empty beside the data on A.
  */
 function standsForSuccessor(
   old: Database,
@@ -92,8 +103,9 @@ function standsForSuccessor(
   if (recordsDatabase(object, old) || hasHadId(lost, movedTo(old))) return false;
   return accounts.every((account) => {
     const successor = successorOf(account.inventory, old);
+    // After several moves, only the latest old database counts.
     if (successor === undefined) return lastLeftBehind(account.inventory, old) === old;
-    // Its own class learns first that the successor is gone, so that one decides.
+    // This account may still cache a successor that is gone. The successor's own class learns first, so it decides.
     const home = accounts.find(({ name }) => name === successor.tags[TAG.className]);
     return home !== undefined && home !== account && listsToo(home, account, successor.id);
   });
@@ -102,6 +114,7 @@ function standsForSuccessor(
 /** Returns whether `account` has listed the place where `other` found the database `id`. */
 function listsToo(account: ProviderAccount, other: ProviderAccount, id: string): boolean {
   const name = account.identity.info?.account;
+  // The place is a server or, for a provider without servers, a cloud account.
   return account.listed &&
     (account.servers?.some(({ identity }) => identity === serverOf(id)) ??
       (name !== undefined && name === other.identity.info?.account));

@@ -33,6 +33,7 @@ export async function readLeftBehind(
 ): Promise<Database[]> {
   const found = new Map<string, Database>();
   for (const from of movedFrom(database)) {
+    // A needless read would make the deletion wait for an old server that is down, but holds nothing of the database.
     if (from === database.id || !needsRead(account, from)) continue;
     try {
       const { value: old } = await account.client.get(from, priority, context);
@@ -47,6 +48,7 @@ export async function readLeftBehind(
 
 /** Returns whether the server must be asked about this database, because the cached inventory may omit it. */
 function needsRead({ inventory, servers }: Account, id: string): boolean {
+  // The server was removed from the class, so a deletion would wait for it forever.
   if (isGone({ servers }, id)) return false;
   // `leftBehindOf` skips a database that is being dropped. If a crash interrupted the drop, it must be repeated.
   if (inventory.kept.get(id)?.state === "Deleting") return true;

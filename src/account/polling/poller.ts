@@ -215,6 +215,7 @@ export class Poller {
   async #list(signal: AbortSignal): Promise<ListResult> {
     const { client, clusterId, clock } = this.#o;
     const start = clock.monotonic();
+    // The list is not filtered by cluster, because a new resource must also find a previous cluster's database.
     const tags = { [TAG.managedBy]: OPERATOR_NAME };
     const byId = new Map<string, ListedDatabase>();
     const all: Database[] = [];
@@ -225,6 +226,7 @@ export class Poller {
     let unidentified: string | undefined;
     let sentAt = NEVER;
     let pages = 0;
+
     const send = (pageToken: string | undefined) => client.page(tags, pageToken, "poll", { signal });
     const broken = () =>
       new ProviderError("retryable", "The provider repeats a page token or returns too many pages");
@@ -246,7 +248,9 @@ export class Poller {
       }
       this.listDurationMs = Math.max(this.listDurationMs, clock.monotonic() - start);
     }
+
     this.listDurationMs = clock.monotonic() - start;
+    // A provider without servers reports neither. An empty set would mean that no server was read.
     const servers = outage !== undefined || completed.size > 0 ? completed : undefined;
     const owned = byId.values().filter(({ database }) => database.tags[TAG.uid] !== undefined);
     const byUid = Map.groupBy(owned, ({ database }) => database.tags[TAG.uid]!);

@@ -32,7 +32,9 @@ export class GrantKeeper implements PollConsumer {
   ) {}
 
   async onList({ all }: ListResult): Promise<void> {
+    // Until all resources are known, a paused resource's database would seem free to change.
     if (!this.resources.isSynced()) return;
+    // Each server's record database needs the grants too.
     const stores = this.servers.usable.flatMap(({ needsGrants: id }) =>
       id === undefined ? [] : { id, tags: {} }
     );
@@ -51,6 +53,7 @@ export class GrantKeeper implements PollConsumer {
       };
       await this.client.grant(database.id, { priority: "poll", context: { signal }, precondition })
         .catch((error: unknown) => {
+          // The database is gone. A successful repair of a record database also ends as `absent`.
           if (error instanceof ProviderError && error.errorClass === "absent") return;
           failure ??= `Cannot update the grants on database ${quote(database.id)}. ${messageOf(error)}`;
         });

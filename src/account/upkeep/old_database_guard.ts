@@ -1,8 +1,12 @@
 /**
- * Finds a move's old database that is in service again, as after its server was restored from an earlier backup. It
- * would accept the same passwords as the new one. So would a lost database whose server returns after a recovery.
+ * Locks an old database that is in service again, so that applications do not write to two versions of their data.
  *
- * No resource records that database, and its own may be gone, so no statechart decides this.
+ * Suppose that `orders` moves from server A to B, and A is then restored from a backup from before the move. A's
+ * database is open again and accepts the same passwords, and its record knows of no move. The same happens if A was
+ * lost, `orders` was recovered on B, and A returns. B's record shows that B is the successor, so the guard *retires*
+ * A's database: it locks the database, and keeps it as a restore point.
+ *
+ * Normally, no resource records the old database, and `orders` may have been deleted, so no statechart decides this.
  *
  * @module
  */
@@ -42,7 +46,7 @@ interface Successor {
   readonly completedMove: CompletedMove;
 }
 
-/** An old database that may be open. Without a `successor`, only its own record or a status shows that it has moved. */
+/** An old database that may be open. Without a `successor`, only its own record or a status shows its move. */
 interface Suspect {
   readonly old: Database;
   readonly successor?: Successor | undefined;
@@ -58,7 +62,9 @@ export class OldDatabaseGuard implements PollConsumer {
 
   async onList({ all }: ListResult): Promise<void> {
     const { client, resources, scope, log, stopped } = this.options;
+    // Until all resources are known, the guard could miss a resource that uses the old database.
     if (!client.hasTransfers || !resources.isSynced()) return;
+
     const byUid = new Map(Array.from(resources.all(), (object) => [object.metadata.uid, object]));
     const warned = new Map<string, string>();
     for (const listed of all) {
@@ -69,6 +75,7 @@ export class OldDatabaseGuard implements PollConsumer {
       );
       if (stopped.aborted) return;
       if (outcome === undefined) continue;
+
       const note = `Database ${quote(listed.id)} has moved to another server, but was found open. ${outcome}`;
       warned.set(listed.id, note);
       if (this.#warned.get(listed.id) === note) continue;
@@ -78,7 +85,10 @@ export class OldDatabaseGuard implements PollConsumer {
     this.#warned = warned;
   }
 
-  /** A database that was deleted before its recovery is closed, but must lose its purge time. */
+  /**
+   * A locked database can need retiring too. If it was deleted before its server was lost, it still has a purge time.
+   * After a recovery, it has the only copy of the writes since its last backup, so retiring removes that time.
+   */
   #mayNeedRetiring(old: Database): boolean {
     const { inventory, scope } = this.options;
     return isOpen(old) || (old.state === "Locked" && hasReturned(inventory, old, scope));
@@ -91,6 +101,7 @@ export class OldDatabaseGuard implements PollConsumer {
     const hasSuccessor = next !== undefined && completedMove !== undefined;
     const resource = byUid.get((hasSuccessor ? next : old).tags[TAG.uid] ?? "");
 
+    // Two databases are expected during a move or a recovery, and a move locks its old database itself.
     const isChangingServer = resource !== undefined && changesServer(openTransfer(resource)?.kind);
     if (isChangingServer) return undefined;
     if (hasSuccessor) return { old, successor: { id: next.id, completedMove }, resource };
@@ -124,8 +135,8 @@ export class OldDatabaseGuard implements PollConsumer {
   }
 
   /**
-   * Returns whether a resource rules out the lock. One may still manage the old database, and its application would lose
-   * access. Or the `resource` that moved is paused or ObserveOnly, and so allows no changes.
+   * Returns whether a resource rules out the lock. One may still manage the old database, and its application would
+   * lose access. Or the `resource` that moved is paused or ObserveOnly, and so allows no changes.
    */
   #mustStayOpen(oldId: string, resource: ExternalDatabase | undefined): boolean {
     const all = [...this.options.resources.all()];
@@ -133,7 +144,7 @@ export class OldDatabaseGuard implements PollConsumer {
     return resource !== undefined && (specOf(resource).paused || isObserveOnly(resource));
   }
 
-  /** Returns the request that locks the old database. It describes the move, which a restored record may not know of. */
+  /** Returns the request that locks the old database. It describes the move, which a restored record may lack. */
   #retireRequest(old: Database, successor: Successor, resource: ExternalDatabase | undefined) {
     const { servers } = this.options;
     return {
@@ -141,7 +152,7 @@ export class OldDatabaseGuard implements PollConsumer {
       completedMove: successor.completedMove,
       to: successor.id,
       address: servers.servers?.find(({ identity }) => identity === serverOf(successor.id))?.address,
-      // A lost database has the only copy of the writes since its last backup.
+      // A returned database gets no purge time, because it has the only copy of the writes since its last backup.
       windowSeconds: successor.completedMove.isRecovery
         ? undefined
         : resource && replacedWindowSeconds(resource),
@@ -152,14 +163,16 @@ export class OldDatabaseGuard implements PollConsumer {
 const KEEP_OUT = "Make sure that no application writes to it by mistake.";
 
 /**
- * Returns whether a database has moved although no successor is seen, as when the new server does not answer. Either its
- * own record says so, or its resource now has the same database under another ID.
+ * Returns whether a database has moved although no successor is seen, as when the new server does not answer. Either
+ * its own record says so, or its resource now has the same database under another ID.
  */
 function seemsMoved(old: Database, resource: ExternalDatabase | undefined): boolean {
+  // The move has committed, but its new database may not be open yet.
   const isStillMoving = old.transfers?.move?.stage === "switched";
   if (isStillMoving) return false;
   const hasOtherId = resource !== undefined && resource.status?.providerId !== old.id &&
     recordsDatabase(resource, old);
+  // A clone has the resource's tags and another ID too, but has not moved.
   return (hasOtherId && isOriginal(old) === true) || isLeftBehind(old);
 }
 
@@ -168,6 +181,7 @@ function seemsMoved(old: Database, resource: ExternalDatabase | undefined): bool
  * the old database on the returned server is kept for as long as the successor exists.
  */
 function hasData({ state, problem, transfers }: Database, { isRecovery }: CompletedMove): boolean {
+  // A successor that someone dropped and created again by hand is available, but may be empty.
   if (problem || transfers?.recreatedAt) return false;
   return state === "Available" || (state === "Locked" && isRecovery === true);
 }

@@ -45,6 +45,8 @@ export class OrphanDetector implements PollConsumer {
     const inherited = all.filter((database) => !byId.has(database.id) && scope.inherits(database));
     const isListed = (id: string) => byId.has(id) || unreadable.has(id) || inherited.some((d) => d.id === id);
     for (const [id] of this.#orphans) if (!isListed(id)) this.#orphans.delete(id);
+
+    // Until all resources are known, any database could seem orphaned.
     if (!resources.isSynced()) return;
     const ownerless = [...byId.values().map((l) => l.database), ...inherited].filter((d) =>
       this.#lacksResource(d)
@@ -53,6 +55,7 @@ export class OrphanDetector implements PollConsumer {
       0,
       MAX_CHECKS,
     );
+
     // A possible orphan remains one while its list entry cannot be parsed.
     const unread = [...unreadable.keys()].filter((id) => this.#suspects.has(id));
     this.#suspects = new Set([...ownerless.map((d) => d.id), ...unread]);
@@ -60,6 +63,7 @@ export class OrphanDetector implements PollConsumer {
     for (const database of repeated) await this.#check(database, stopped);
   }
 
+  /** A retained or locked database has no resource on purpose. Nothing is known about an unwatched namespace. */
   #lacksResource(d: Database): boolean {
     const uid = d.tags[TAG.uid];
     const namespace = d.tags[TAG.namespace];
@@ -75,6 +79,7 @@ export class OrphanDetector implements PollConsumer {
     const fields = { providerId: database.id, namespace, name };
     try {
       const found = await cluster.get({ namespace, name }, { signal }).catch(ignoreNotFound);
+      // The resource exists, and the watch is only late.
       if (found && found.metadata.uid === database.tags[TAG.uid]) return;
     } catch (error) {
       if (signal.aborted) return;

@@ -1,6 +1,10 @@
 /**
  * Decides which resources keep a locked database from being purged.
  *
+ * Suppose that `orders` is deleted, and applied again with a spec that its database does not fit. The new resource
+ * waits for a correction. If the recovery window ended meanwhile, a purge would drop the data, and `orders` would start
+ * empty.
+ *
  * @module
  */
 import type { ClassRecovery } from "../../api/class_schema.ts";
@@ -32,25 +36,35 @@ export interface DuePurge {
 }
 
 /**
- * Returns whether a resource records a locked database, could get an empty one once the locked one is gone, or
- * got an empty one without knowing of it. Only the database's own namespace can wait for it. Otherwise, any tenant could keep
- * another's data from being purged by asking for its name.
+ * Returns whether a resource records a locked database, could get an empty database after the purge, or got an empty
+ * database without knowing of the locked one.
  */
 export function dependsOn(object: ExternalDatabase, purge: DuePurge): boolean {
   const { id, tags, databaseName } = purge.database;
   const { metadata, status = {} } = object;
+
+  // The operator has finished this resource's deletion. Its status can still name the database.
   if (isTerminating(object) && !hasFinalizer(object)) return false;
+  // The resource has the database or is switching to it. That counts even if the tags name another resource.
   if (status.providerId === id || status.internal?.repointingTo === id) return true;
+
+  // Only the database's own namespace can wait for it. Otherwise, any tenant could keep another tenant's data from
+  // being purged by asking for its name.
   if (metadata.namespace !== tags[TAG.namespace]) return false;
   const spec = specOf(object);
-  // Even a move's old database stays for such a resource, because only its record leads to the new one.
+  // The resource asks for this ID. Even a move's old database stays, because only its record leads to the new ID.
   if (requestedId(object) === id) return true;
   if (isLeftBehind(purge.database)) return needsOldDatabase(object, purge);
+
+  // A new resource with the same `databaseName` would start empty once the name is free. If its skip annotation names
+  // the database (`isNamed`), the user wants exactly that.
   const wantsName = status.providerId === undefined && databaseName !== undefined &&
     spec.databaseName === databaseName && !isNamed(object, purge.database);
+  // A database is superseded if its resource switched to another on purpose, so no later resource expects its data.
   return wantsName || (!isSuperseded(purge.database) && expectsData(object, purge));
 }
 
+/** Returns whether the resource keeps a move's old database, for example because the new database is lost. */
 function needsOldDatabase(object: ExternalDatabase, purge: DuePurge): boolean {
   const { database, successor } = purge;
   const source = openTransfer(object)?.source;

@@ -4,6 +4,10 @@
  * A locked database has no resource and therefore no actor, so this is the one deletion that the statechart
  * does not decide. It goes through the same client, so it shares the database mutex and the leadership check.
  *
+ * A purge cannot be undone, and much can happen during a window. The resource may have been applied again, or the
+ * server restored from a backup. A move's old database may have become the last copy of the data. So a due time only
+ * starts the checks in `#purge`. Their rules are in `resource/model/kept_until.ts` and `purge_dependents.ts`.
+ *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
@@ -121,7 +125,7 @@ export class Purger {
     const now = this.#o.clock.monotonic();
     const checkAt = now + lock.remainingSeconds * 1_000;
     if (known?.purgeAt === lock.purgeAt) {
-      // The server's clock can jump. A purge that was already tried keeps its retry time.
+      // The server's clock can jump ahead, so the check can move earlier. A blocked purge keeps its retry time.
       if (known.blocker !== undefined || checkAt > known.checkAt - 1_000) return;
       known.checkAt = checkAt;
     } else this.#purges.set(id, { purgeAt: lock.purgeAt, firstSeenAt: now, checkAt, seenDueAt: LONG_AGO });
@@ -141,7 +145,9 @@ export class Purger {
       const locked = new Set(account.kept().flatMap(({ id, lock }) => lock ? [id] : []));
       let next = clock.monotonic() + account.periodMs;
       for (const [id, purge] of [...this.#purges]) {
+        // The database was undeleted or purged, or is not this class's.
         if (!locked.has(id)) {
+          // During an earlier attempt of this loop, a new lock may have replaced the entry.
           if (this.#purges.get(id) === purge) this.#purges.delete(id);
           continue;
         }
@@ -165,6 +171,7 @@ export class Purger {
     const blocker = await this.#purge(id, purge, running).catch((error: unknown) =>
       error instanceof ProviderError && error.errorClass === "absent" ? undefined : messageOf(error)
     );
+    // Unless the attempt has set a later time, try again after one poll interval.
     if (purge.checkAt <= clock.monotonic()) purge.checkAt = clock.monotonic() + account.periodMs;
     if (blocker === undefined || blocker === purge.blocker || running.aborted) return;
     purge.blocker = blocker;
@@ -183,10 +190,13 @@ export class Purger {
     const { lock } = database;
     // A database that was locked again has a new entry in `#purges`, with its own schedule.
     if (lock?.purgeAt !== purge.purgeAt || !account.kept().some((each) => each.id === id)) return undefined;
+    // The server's clock set the purge time, and has not reached it yet.
     if (lock.remainingSeconds > 0) {
       purge.checkAt = clock.monotonic() + lock.remainingSeconds * 1_000;
       return undefined;
     }
+
+    // The operator never drops an import's original, which goes on to `#reportDrop`.
     const data = { database, hasReturned: hasReturned(account.inventory, database, this.#o.scope) };
     const { keep } = keptUntil(data);
     if (keep !== undefined && keep !== "imported") return BLOCKERS[keep];
@@ -196,6 +206,7 @@ export class Purger {
       await this.#endBackups(database, unconditional(signal));
       return void await this.#drop(database, unconditional(signal));
     }
+
     if (await this.#extendWindow(database, purge, signal)) return undefined;
     if (keep === "imported") return await this.#reportDrop(database, purge, signal);
     if (await this.#postponeIfOverdue(database, -lock.remainingSeconds * 1_000, purge, signal)) {
@@ -230,13 +241,14 @@ export class Purger {
   /** Writes the end marker, unless a resource depends on the database. Without it, the backups would never expire. */
   async #endBackups(database: Database, how: MutationCall): Promise<void> {
     const { backups } = this.#o.account;
+    // After a move, the backups belong to the successor, so the purge of the old database must not end them.
     if (backups.settings === undefined || isLeftBehind(database)) return;
     await how.prepare?.();
     how.precondition();
     await backups.markEnded(database, how.context.signal);
   }
 
-  /** Drops what a deleted database's moves have left behind. That goes first, because nothing leads to it afterward. */
+  /** Drops the old databases of a deleted database's moves. They go first, because its record leads to them. */
   async #dropLeftBehind(database: Database, how: MutationCall): Promise<void> {
     const { client, account } = this.#o;
     if (isLeftBehind(database)) return;
@@ -255,13 +267,17 @@ export class Purger {
       throw new Error(`It has moved to ${quote(id)}, which cannot be read: ${messageOf(error)}`);
     });
     if (read === undefined) {
+      // The successor is gone, but a locked or retained database may have `old` as a restore point. An undelete must
+      // bring that restore point back too.
       const hasDeletedHolder = account.kept().some((each) =>
         !isLeftBehind(each) &&
         leftBehindOf(account.inventory, databaseAsHolder(each)).some(({ id }) => id === old.id)
       );
       return hasDeletedHolder ? "released" : "gone";
     }
+
     const { value: successor } = read;
+    // `released` means that the resource was deleted. A successor that a further move has locked does not show that.
     if (isReleased(successor) && !isLeftBehind(successor)) return "released";
     const isServing = ["Available", "Modifying"].includes(successor.state) &&
       successor.problem?.kind !== "Conflict";
@@ -269,7 +285,7 @@ export class Purger {
     return predatesRecreation(old, successor) ? "recreatedByHand" : "inService";
   }
 
-  /** Postpones a purge that has been due for a long time without the operator seeing that. */
+  /** Postpones a purge that has long been due without the operator seeing that. See {@linkcode OVERDUE_MS}. */
   async #postponeIfOverdue(
     { id, lock }: Database,
     overdueMs: number,
@@ -277,6 +293,7 @@ export class Purger {
     signal: AbortSignal,
   ): Promise<boolean> {
     const { client, clock, log, account, resources } = this.#o;
+    // A purge that was merely blocked is overdue too, but was recently seen to be due.
     if (Math.min(overdueMs, clock.monotonic() - seenDueAt) <= OVERDUE_MS + account.periodMs) return false;
     const { value } = await client.postponePurge(id, POSTPONE_SECONDS, unconditional(signal));
     const advice = isLeftBehind(value)
@@ -310,9 +327,11 @@ export class Purger {
     const { id, tags, dropAdvice } = database;
     if (awaitsAdministrator(database)) return undefined;
     const successor = await this.#readSuccessor(database, signal);
+    // Do not advise a drop while there is another reason to keep the data, such as a damaged successor.
     const { keep } = keptUntil({ database, successor });
     if (keep !== "imported") return keep && BLOCKERS[keep];
     const reported = { [TAG.dropReported]: tags[TAG.uid] ?? "" };
+    // The purpose of this call is to write the tag.
     await client.postponePurge(id, 0, this.#ifUnused(database, purge, signal, successor), reported);
     const note =
       `The recovery window of database ${quote(id)} has ended. It stays locked, because the operator ` +
@@ -342,6 +361,7 @@ export class Purger {
         "Many databases of this class disappeared at once. The purge waits until each is back or replaced, or its resource is deleted.",
       );
     }
+
     const user = [...items, ...resources.all()].find((object) =>
       dependsOn(object, { database, successor, tenant, recovery, inventory })
     );
@@ -374,6 +394,7 @@ export class Purger {
 
 /** Returns whether the administrator has been told to drop a database, and has not done so yet. */
 function awaitsAdministrator({ state, tags }: Database): boolean {
+  // After the administrator's drop, the state is Deleting, and the purge must still remove the logins and the record.
   return state !== "Deleting" && TAG.dropReported in tags;
 }
 

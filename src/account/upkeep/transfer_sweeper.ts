@@ -34,6 +34,7 @@ export class TransferSweeper implements PollConsumer {
 
   async onList({ all }: ListResult): Promise<void> {
     const { client, resources, scope, log, stopped } = this.options;
+    // Until all resources are known, a running transfer would seem abandoned.
     if (!resources.isSynced()) return;
     for (const database of all) {
       const leftover = leftoverOf(database);
@@ -44,6 +45,7 @@ export class TransferSweeper implements PollConsumer {
         await client.get(database.id, how.priority, how.context); // This updates the inventory.
       } catch (error) {
         if (stopped.aborted) return;
+        // This is the normal result for a move's or a recovery's target, which is itself the listed database.
         if (error instanceof ProviderError && error.errorClass === "absent") {
           this.options.onRemoved(database.id);
           continue;
@@ -68,11 +70,14 @@ export class TransferSweeper implements PollConsumer {
 /** Returns the transfer that made an unopened target of a move or a recovery, or a staging database that no request uses. */
 function leftoverOf({ id, tags, copy, transfers }: Database): TransferRef | undefined {
   const owner = tags[TAG.uid] ?? "";
+  // The listed database is itself the incomplete target.
   if (copy?.move !== undefined) {
     const { request, from, isRecovery } = copy.move;
     const kind = isRecovery ? "Recovery" : "Move";
     return { kind, request, attempt: copy.attempt, owner, source: { id: from, owner }, target: id };
   }
+
+  // The listed database is live, and only the staging database beside it is discarded.
   if (!transfers?.hasStaging || transfers.last?.outcome === "open") return undefined;
   const { request = "", attempt = 0 } = transfers.last ?? {};
   return { kind: "Restore", request, attempt, owner, source: { id, owner }, target: id };
