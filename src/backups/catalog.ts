@@ -3,6 +3,9 @@
  *
  * A list tells which series have backups. Their documents are read on request, and kept.
  *
+ * The *trusted* folders are this cluster's and those of `previousClusters`. Other clusters' backups are never restored,
+ * so only a summary of each series is kept. A list of a huge folder is cut short, and then proves nothing to be absent.
+ *
  * @module
  */
 import type { ObjectKey } from "../api/schema.ts";
@@ -123,7 +126,9 @@ export class BackupCatalog {
       this.folders = undefined;
       throw error;
     });
+
     const failures = new Map<string, unknown>();
+    // Also list the cached clusters that were not found, so that a removed folder leaves the cache.
     const held = this.#listing.below("").map(({ place }) => place.cluster);
     for (const cluster of new Set([...held, ...found])) {
       if (held.includes(cluster) || this.#countHeld("other") < MAX_OBJECTS) {
@@ -137,6 +142,7 @@ export class BackupCatalog {
       if (origin !== "other" || failures.has(cluster)) continue;
       await this.#list(folder, signal).catch((error: unknown) => failures.set(cluster, error));
     }
+
     const partial = [...this.#trusted, ...found].filter((each) => !this.#lists.get(`${each}/`)?.isComplete);
     this.folders = [this.cluster, ...found];
     this.unlistable = [...new Set([...partial, ...failures.keys()])];
@@ -180,6 +186,7 @@ export class BackupCatalog {
   async read(key: string, signal: AbortSignal): Promise<unknown> {
     const document = await this.#orStale(placeOf(key), () => this.bucket.read(key, signal));
     if (!hasNewerFormat(document)) return document;
+    // Remember the format, so that the document is neither overwritten nor removed.
     const entry = this.#entry(key);
     if (entry !== undefined) this.#listing.set(key, { ...entry, value: undefined, isNewer: true });
     throw newerFormat(key);
@@ -189,6 +196,7 @@ export class BackupCatalog {
   async isNewer(key: string, signal: AbortSignal): Promise<boolean> {
     const entry = this.#entry(key);
     if (entry === undefined) return false;
+    // Only documents with a schema are cached. Any other, such as a description, is never marked as unread.
     const isKnown = entry.isNewer || (schemaOf(key) !== undefined && !entry.isUnread);
     if (!isKnown) await this.#load(placeOf(key)!, entry, signal);
     return this.#entry(key)?.isNewer === true;
@@ -204,6 +212,7 @@ export class BackupCatalog {
     if (await this.isNewer(key, signal)) throw newerFormat(key);
     const value = { format: FORMAT, ...fields };
     await this.#orStale(placeOf(key), () => this.bucket.write(key, value, signal));
+    // The object's version is unknown, so the document is read again after the next list.
     const written = { key, bytes: 0, version: "", value: schemaOf(key) && value };
     for (const entry of [...beside, written]) this.#listing.change(entry.key, entry);
   }
@@ -260,6 +269,7 @@ export class BackupCatalog {
     if ((this.#lists.get(folder)?.startTick ?? ANY_LIST) > since) return;
     const { startTick, isComplete } = await this.#list(folder, signal);
     if (!isComplete) return;
+    // A complete list of the cluster supersedes the earlier lists of single names.
     for (const [each, list] of this.#lists) {
       if (each.startsWith(folder) && list.startTick < startTick) this.#lists.delete(each);
     }
@@ -284,6 +294,7 @@ export class BackupCatalog {
     using list = this.#listing.beginList();
     const { objects, isComplete } = await this.bucket.list(folder, signal);
     signal.throwIfAborted();
+
     const groups = Map.groupBy(objects, ({ key }) => placeOf(key)?.series);
     const result = { startTick: list.startTick, isComplete, ignored: groups.get(undefined)?.length ?? 0 };
     groups.delete(undefined);
@@ -297,9 +308,12 @@ export class BackupCatalog {
         list,
       );
     }
+
+    // Forget the series that have left the bucket. Only a complete list shows that.
     for (const { place } of isComplete ? this.#listing.below(folder) : []) {
       if (!groups.has(place.series)) this.#listing.replace(place, [], list);
     }
+
     this.#lists.set(folder, result);
     this.#stale.delete(folder);
     return result;
@@ -321,8 +335,10 @@ export class BackupCatalog {
         : { ...listed, value: schemaOf(key)?.safeParse(document).data };
     } catch (error) {
       if (!(error instanceof BucketError) || error.kind === "unavailable") throw error;
+      // An absent object is forgotten. An unreadable object stays, because it still shows that a backup exists.
       if (error.kind === "unreadable") found = listed;
     }
+    // A list or a write may have replaced the entry during the read.
     if (this.objectsOf(series).get(key) === entry) this.#listing.set(key, found);
   }
 }

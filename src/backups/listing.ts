@@ -1,6 +1,9 @@
 /**
  * The objects of a bucket, as of its last lists and this process's changes since. This module does no I/O.
  *
+ * A list takes time. If the operator writes a manifest meanwhile, the response can lack it, and the new backup would
+ * seem not to exist. So the changes made during a list are applied on top of its response.
+ *
  * @module
  */
 import { keyText, type ObjectKey } from "../api/schema.ts";
@@ -135,6 +138,7 @@ export class Listing {
   }
 }
 
+/** A changed document must be read again, and keeps its last value until then. Other objects are only listed. */
 function entryOf(listed: ListedObject, known: Entry | undefined): Entry {
   if (known?.version === listed.version) return known;
   return schemaOf(listed.key) === undefined ? listed : { ...listed, isUnread: true, value: known?.value };

@@ -72,7 +72,10 @@ export const descriptionSchema = z.object({
   details: z.unknown(),
 });
 
-/** What is written before a backup's Job starts. It is separate from the manifest, because every start reads those. */
+/**
+ * What is written before a backup's Job starts. It is separate from the manifest, because the operator reads the
+ * manifests whenever it starts.
+ */
 export type BackupDescription = z.infer<typeof descriptionSchema>;
 
 /** Schema of a manifest. */

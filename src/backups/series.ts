@@ -1,6 +1,13 @@
 /**
  * Sorts a database's objects into backups, and decides which markers count for them. This module does no I/O.
  *
+ * One database can have several series. Suppose that cluster A backs up `orders` and is lost, and cluster B recovers
+ * `orders` and later purges it. B cannot write to A's folder, so B's end marker must count for A's backups too.
+ * Otherwise, the next `orders` would wait for a recovery.
+ *
+ * A marker that counts too widely is worse: the next `orders` would start empty although its data is still needed. So a
+ * marker is checked against the cluster, the time and the timeline of the backups.
+ *
  * @module
  */
 import { TAG } from "../api/constants.ts";
@@ -107,16 +114,22 @@ export function contentsOf(
       timeline: timelines.length === 0 ? undefined : latestTimeline(timelines),
     };
   });
+
   const trusted = all.filter(isTrusted);
   const contents = all.map((series): SeriesContents => {
     const { place, origin, lastBackupAt, timeline } = series;
     const hasName = (each: ListedSeries) => keyText(each.place) === keyText(place);
+    // The series that can show a rename. A rename in an untrusted cluster says nothing about the name elsewhere.
     const history = isTrusted(series) ? trusted : all.filter((each) => each.place.cluster === place.cluster);
-    // A cluster writes only to its own folder. Its markers and trial results for another cluster's backups
-    // are therefore in its own series with the same name.
+
+    // A cluster writes only to its own folder. Its markers and trial results for another cluster's backups are
+    // therefore in its own series with the same name. Only trusted clusters count, or the purge at the end of a
+    // rehearsal would end production's backups.
     const recorders = trusted.filter(hasName);
+    // A backup from after the marker shows that this series' database has outlived the purge.
     const endedElsewhere = valuesOf<EndMarker>(recorders, END_MARKER)
       .filter((each) => Date.parse(each.time) >= lastBackupTime(series) && !hasGoneOnBeside(series, each));
+
     return {
       ...place,
       ...sortFolders(series, isTrusted(series) ? recorders : [series]),
@@ -132,13 +145,15 @@ export function contentsOf(
       ),
       dismissals: recorders.flatMap((recorder) =>
         valuesOf<Dismissal>([recorder], DISMISSAL).filter((each) => {
-          // A returned cluster's backups do not change what this one has restored.
+          // A later backup voids a dismissal, because the tenant has not decided about that data. But if a lost cluster
+          // returns and takes backups, the fact remains that this cluster has restored the database.
           const rivals = recorder.origin === "own" && each.reason === "Restored" ? [recorder] : trusted;
           return Date.parse(each.time) >= lastBackupTime(...rivals) && covers(each, trusted);
         })
       ),
     };
   });
+
   return contents.map((each) => each.origin === "previous" ? withHeirs(each, contents) : each);
 }
 
@@ -147,7 +162,10 @@ function covers(marker: EndMarker | Dismissal, series: readonly Pick<SeriesConte
   return timelineOf(marker).start >= latestTimeline(series.map(({ timeline }) => timeline)).start;
 }
 
-/** Returns whether a series has gone on since a marker's later timeline started. Applications may have failed back to it. */
+/**
+ * Returns whether a series has had backups since the marker's later timeline started. For example, cluster B recovers
+ * `orders`, the applications fail back to cluster A, and B purges its version. A's version is still in use.
+ */
 function hasGoneOnBeside(
   series: Pick<SeriesContents, "timeline" | "lastBackupAt">,
   marker: EndMarker,
@@ -156,25 +174,32 @@ function hasGoneOnBeside(
   return series.timeline !== undefined && series.timeline.start < start && lastBackupTime(series) > start;
 }
 
-/** Gives each backup of a previous cluster the tags of this cluster's next backup or marker. */
+/**
+ * Gives each backup of a previous cluster its *heir*: the tenant in this cluster's next backup or marker.
+ *
+ * Any namespace with the right name may use a previous cluster's backups. Without an heir, a team that later gets the
+ * namespace's name could read the data that another team has already taken back.
+ */
 function withHeirs(previous: SeriesContents, all: readonly SeriesContents[]): SeriesContents {
   const own = all.filter(({ origin }) => origin === "own").flatMap((
     { cluster, backups, ended, dismissals },
   ) => [
     ...backups.map(({ dataTime, database }) => ({ time: dataTime, tags: database.tags })),
     ...(ended === undefined ? [] : [ended]),
+    // `dismissals` also has the markers of previous clusters, which name no tenant of this cluster.
     ...dismissals.filter(({ tags }) => tags[TAG.cluster] === cluster),
   ]).sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
   const backups = previous.backups.map((backup) => {
     // An end marker is never dated before the second in which the last backup began.
     const heir = own.find(({ time }) => Date.parse(time) >= Date.parse(timeInBackupId(backup.id))) ??
+      // If the backup is newer than all of those, the heir is the tenant of this cluster's later timeline.
       own.findLast((each) => timelineOf(each).start > timelineOf(backup.database).start);
     return { ...backup, heirTags: heir?.tags };
   });
   return { ...previous, backups };
 }
 
-/** Another cluster can have its own key. The bucket's clock then tells when it wrote a marker. */
+/** A marker is unreadable if its cluster has another key. The bucket's clock then tells when it was written. */
 function markersOf({ place, objects }: ListedSeries): SeriesContents["markers"] {
   const markers = [END_MARKER, DISMISSAL].flatMap((file) => objects.get(`${place.series}/${file}`) ?? []);
   return markers.map(({ value, writtenAt }) => {
@@ -205,6 +230,7 @@ export function hasFiles(
     file("privileges")?.bytes === digests.privileges.bytes;
 }
 
+/** A backup that a wrong clock dated in the future must not hide later backups, so it counts from its upload. */
 function newestFolder(objects: readonly ListedObject[]): string | undefined {
   const suffix = `/${FILES.manifest}`;
   const folders = objects.filter(({ key }) => key.endsWith(suffix)).map(({ key, writtenAt }) => ({
@@ -224,6 +250,10 @@ function valuesOf<T>(series: readonly ListedSeries[], path: string): T[] {
   return series.flatMap(({ place, objects }) => objects.get(`${place.series}/${path}`)?.value as T ?? []);
 }
 
+/**
+ * Sorts a series' folders by what may be done with them. The sweep removes `incomplete` folders, but never `unreadable`
+ * ones. `recorders` are the series that can hold markers and trial results for these backups.
+ */
 function sortFolders({ place, objects }: ListedSeries, recorders: readonly ListedSeries[]) {
   const ids = new Set(
     objects.keys().flatMap((key) => key.slice(place.series.length + 1).split("/").slice(0, -1)),
@@ -231,23 +261,27 @@ function sortFolders({ place, objects }: ListedSeries, recorders: readonly Liste
   const [backups, unreadable, incomplete]: [Backup[], Folder[], Folder[]] = [[], [], []];
   const newer = recorders.flatMap(({ objects }) => [...objects.values().filter(({ isNewer }) => isNewer)]);
   const sorted = [...ids].sort();
+
   for (const id of sorted) {
     const file = (name: keyof typeof FILES) => objects.get(`${place.series}/${id}/${FILES[name]}`);
     const folder = { ...place, id, folder: `${place.series}/${id}`, writtenAt: file("dump")?.writtenAt };
     const entry = file("manifest");
     const manifest = entry?.value as Manifest | undefined;
+    // After a rollback, this operator cannot know what a newer document says about the backup.
     if (newer.some((each) => concerns(each, id))) unreadable.push(folder);
     else if (manifest !== undefined && hasFiles(manifest, file)) {
       const trials = valuesOf<Trial>(recorders, `${id}/${FILES.trial}`);
       const [trial] = trials.sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
       backups.push({ ...manifest, ...folder, trial });
     } else if (entry === undefined) {
+      // A folder that holds the trial result for another cluster's backup has no manifest, but is no failed attempt.
       const isElsewhere = recorders.some((each) =>
         each.objects.has(`${each.place.series}/${id}/${FILES.manifest}`)
       );
       if (!isElsewhere) incomplete.push(folder);
     } else if (!entry.isUnread) unreadable.push(folder);
   }
+
   return {
     backups: backups.sort(newestFirst),
     unreadable,

@@ -2,6 +2,10 @@
  * A *timeline* is one branch of a database's history. A recovery starts a new one, and so does a takeover from a
  * previous cluster, because the old database may come back to life. Times are in milliseconds since the epoch.
  *
+ * Suppose that server A is lost on Tuesday, and `orders` is recovered on B from Monday's backup. If A returns and is
+ * backed up on Friday, that backup is the newest, but lacks everything written on B. So time alone cannot order
+ * backups.
+ *
  * @module
  */
 import { TAG } from "../api/constants.ts";
@@ -52,7 +56,9 @@ export function latestTimeline(timelines: readonly (Timeline | undefined)[]): Ti
 /** Returns whether the data that the timeline `other` had at `time` is part of a timeline's history. */
 export function includes({ start, origin }: Timeline, other: Timeline, time: number): boolean {
   if (other.start === start) return true;
+  // `other` is not an ancestor: this timeline has no parent, or `other` started after the parent.
   if (origin === undefined || other.start > origin.timeline) return false;
+  // The parent's data counts up to the branch. For an older timeline, the parent's start is the only known bound.
   return time <= (other.start === origin.timeline ? origin.time : origin.timeline);
 }
 

@@ -21,6 +21,7 @@ import { openDocument, sealDocument } from "./documents.ts";
 import { parseKeys } from "./keys.ts";
 import { retryBriefly } from "../store/retry.ts";
 
+/** A writer to the bucket could also exhaust the operator's memory with long keys. */
 const MAX_KEY_CHARACTERS = MAX_OBJECTS * 250;
 
 /** The limit on top-level folders. For every new resource, the operator sends one list request per folder. */
@@ -46,7 +47,9 @@ export async function openEncryptedBucket(
     delete: (key, signal) => store.delete(key, signal),
     abortUploads: (folder, signal) => store.abortUploads(folder, signal),
     async streamerEnv(task) {
+      // With a role, the Job gets temporary keys that open only this backup's dump.
       const ofJob = role ? { ...location, credentials: await role.jobKeys(task) } : location;
+      // An upload needs only the public key, so its Job gets no key that decrypts or signs.
       const config: StreamerConfig = task.direction === "upload"
         ? { ...task, location: ofJob, recipient: keys.recipient }
         : { ...task, location: ofJob, identities: keys.identities };

@@ -27,6 +27,7 @@ export async function parseKeys(text = ""): Promise<Keys> {
   const [current, ...older] = lines;
   if (current === undefined || !lines.every((line) => X25519_IDENTITY.test(line))) throw invalid;
   try {
+    // This call only verifies the checksum of each key, including the older keys.
     decrypterFor(lines);
     return { identities: [current, ...older], recipient: await identityToRecipient(current) };
   } catch {

@@ -58,7 +58,11 @@ export async function decryptStream(
     "unreadable",
     `The object ${key} was cut, changed or replaced. Use another backup.`,
   );
+  // A proxy can omit the size.
   if (bytes !== undefined && bytes !== digest.bytes) throw changed;
+
+  // Anybody with the public key can encrypt a dump. So compare the start of the file with the signed manifest before
+  // any SQL is released. `../manifest.ts` explains why the start is enough.
   const digester = new Digester();
   const head: Uint8Array[] = [];
   for await (const chunk of body.values({ preventCancel: true })) {

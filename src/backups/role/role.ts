@@ -52,7 +52,8 @@ export class Role {
       const { keys, lastsMs } = await this.#sts.assume({ roleArn: this.arn, name: OPERATOR_NAME, hours: 1 });
       this.#own = { keys, expiresAt: clock.monotonic() + lastsMs };
     } catch (error) {
-      // The class reports an outage once a Job needs keys, or these have expired.
+      // During an outage of STS, go on with the current keys until they expire. The class reports the outage
+      // then, or earlier if a Job needs keys. A refusal is reported at once.
       if (error instanceof RefusedError || !this.#own || clock.monotonic() >= this.#own.expiresAt) {
         throw error;
       }
@@ -71,7 +72,7 @@ export class Role {
     return keys;
   }
 
-  /** STS does not say which length a role allows, so this bisects the hours. Every role allows one. */
+  /** STS does not say how long a role's sessions can be, so this bisects the hours. Every role allows one hour. */
   async #longestSession(policy: string): Promise<Session> {
     let longest: Session | undefined;
     let [granted, refused] = [0, JOB_HOURS + 1];
@@ -80,6 +81,7 @@ export class Role {
         longest = await this.#sts.assume({ roleArn: this.arn, name: `${OPERATOR_NAME}-job`, hours, policy });
         granted = hours;
       } catch (error) {
+        // Only a refusal that may be about the length is worth a shorter try.
         if (!(error instanceof RefusedError) || error.isAboutToken || hours === 1) throw error;
         refused = hours;
       }

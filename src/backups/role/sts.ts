@@ -28,7 +28,7 @@ import { pathTooLong } from "./session_policy.ts";
 const DEADLINE_MS = 8_000;
 const GUIDE = "docs/tasks/administrator/set-up-backups.md#use-a-role-instead-of-keys";
 
-/** The codes with which STS refuses a request's parameters. Any other error can pass, even a refusal of the token. */
+/** The codes with which STS refuses a request's parameters. Any other error may be transient, even a refused token. */
 const LASTING_CODES = ["ValidationError", "PackedPolicyTooLarge"];
 const TOKEN_CODES = ["InvalidIdentityToken", "ExpiredToken", "IDPRejectedClaim"];
 
@@ -149,6 +149,7 @@ export class Sts {
       const fix = "An administrator must add its host and port to the Helm value allowNet.";
       return new BucketError("unavailable", `The operator may not connect to ${sts}. ${fix}`);
     }
+    // The session policy names the backup's path, so a long path makes it too large (see `session_policy.ts`).
     if (code === "PackedPolicyTooLarge") return pathTooLong();
     // An error without a code comes from something else than STS, such as a proxy.
     if (code !== undefined && ["unauthorized", "rejected"].includes(errorClass)) {

@@ -1,6 +1,9 @@
 /**
  * The *streamer*: the program of a Job that carries a dump between the shared folder and the bucket.
  *
+ * The Job's PostgreSQL program, the *peer*, handles a tenant's data, so only the streamer has the keys.
+ * `shared_folder.ts` describes how the two programs communicate.
+ *
  * @module
  */
 import type { ProgramExit } from "../../kube/job_outcome.ts";
@@ -52,6 +55,7 @@ export async function runStreamer(
 
 async function upload(task: Upload, store: ObjectStore, shared: SharedFolder): Promise<DumpDigests> {
   const send = async (name: keyof DumpDigests) => {
+    // The pipe also ends if `pg_dump` dies. Fail the upload then, so that a partial dump is never stored.
     const requireComplete = new TransformStream<Uint8Array, Uint8Array>({
       flush() {
         if (!shared.has("complete")) throw new PeerError();
@@ -87,6 +91,7 @@ function exitFor(error: unknown): ProgramExit {
   if (error instanceof Deno.errors.BrokenPipe) return exitFor(new PeerError());
   const message = messageOf(error);
   if (error instanceof PeerError) return { exitCode: EXIT_PEER_FAILED, message };
+  // A missing or damaged object is the backup's fault. An outage says nothing about the backup.
   const isBadData = error instanceof BucketError && error.kind !== "unavailable";
   return { exitCode: isBadData ? EXIT_BAD_DATA : 1, message };
 }
