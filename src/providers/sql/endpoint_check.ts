@@ -24,7 +24,7 @@ export class EndpointCheck {
     return this.#state === "down";
   }
 
-  /** Checks again. It waits for the result only if the proxy was up, because others may hang at every check. */
+  /** Checks again. It waits only if the proxy was up, because an unreachable proxy may hang at every check. */
   async run(deadline: Omit<DeadlineOptions, "action">): Promise<void> {
     const { endpoint, knock } = this;
     if (endpoint === undefined || knock === undefined) return;

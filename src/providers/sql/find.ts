@@ -24,12 +24,13 @@ export async function findByName<S extends SqlServer>(
   const found = new Map<string, Database>();
   let hidden: ProviderError | undefined;
   const listed = await servers.current();
-  // If all are standbys, using one reports that.
+  // Skip spare servers, such as standbys. If every server is spare, keep them, so that `use` reports the problem.
   for (const server of listed.some(({ spare }) => !spare) ? listed.filter(({ spare }) => !spare) : listed) {
     const { identity } = (await servers.use(call, server)).info ?? await server.probe(call);
     const id = formatId({ server: identity, name });
     try {
       const database = await read(id);
+      // What a move has left behind has outdated data, so no resource may adopt it.
       if (!isLeftBehind(database)) found.set(id, database);
     } catch (error) {
       if (!(error instanceof ProviderError)) throw error;
@@ -38,7 +39,7 @@ export async function findByName<S extends SqlServer>(
       else if (error.errorClass !== "absent") throw error;
     }
   }
-  // During a move, the name still means the old database.
+  // During a move, both servers have the name. It means the old database until the new database is in service.
   for (const [id, { copy }] of found) {
     if (copy?.move && !copy.move.isRecovery && found.has(copy.move.from)) found.delete(id);
   }

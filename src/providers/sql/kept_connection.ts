@@ -97,6 +97,7 @@ export class KeptConnection<S extends Session> {
         return work(session);
       });
     } catch (error) {
+      // Fall back only if `work` has not started, so that it never runs twice.
       if (hasConnected || !this.options.isFull(error)) throw error;
       return await this.#turn.run(() => this.#pool.run(call, work), call.signal);
     }
@@ -125,8 +126,8 @@ export class KeptConnection<S extends Session> {
   }
 
   /**
-   * Lets go once a new login no longer reaches the server. Any failure counts, because a proxy or a Service hides
-   * the refusal of a server that is shutting down. It can also lead to the next primary instead.
+   * Closes the connections once a new login no longer reaches the server. Any failure counts, because a proxy or a
+   * Service hides the refusal of a server that is shutting down.
    */
   async #watch(logIn: LogIn): Promise<void> {
     const { signal } = this.#closed;
@@ -135,6 +136,7 @@ export class KeptConnection<S extends Session> {
       while (true) {
         const boot = await this.#unlessFull(logIn, signal);
         if (boot !== undefined) boots.add(boot);
+        // The address now leads to another process, such as the next primary. The former may be waiting to shut down.
         if (boots.size > 1) break;
         await sleep(this.options.clock, WATCH_MS, signal);
       }

@@ -44,6 +44,7 @@ export async function listPage<S extends SqlServer>(
   const next = (index: number, after: string) =>
     index < servers.length ? { nextPageToken: writeToken({ index, after }, servers) } : {};
   const { requiredServers } = call.options;
+  // A caller can name the servers that must answer. The list fails if one of them does not.
   const required: S[] = await Promise.all(requiredServers?.map((id) => set.byIdentity(call, id)) ?? []);
   try {
     const size = limit === undefined ? PAGE : Math.min(100, Math.max(1, Math.trunc(limit)));
@@ -55,6 +56,7 @@ export async function listPage<S extends SqlServer>(
     return { ...page, completedServer: server.identity, ...next(at.index + 1, "") };
   } catch (cause) {
     if (servers.length === 1 || call.signal.aborted || required.includes(server)) throw cause;
+    // Nothing that the caller needs is missing: the server has no databases of its own, or is not a required server.
     if (server.spare || requiredServers !== undefined) return { items: [], ...next(at.index + 1, "") };
     const why = messageOf(server.problem ?? set.options.classify(call, cause));
     const message = `${sentence(why)} Server ${server.label} may hold the database, but cannot be read`;

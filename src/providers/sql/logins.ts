@@ -1,11 +1,12 @@
 /**
  * Tracks the logins of a database in its record, for the PostgreSQL and MySQL providers.
  *
- * Each user has a slot, and slot `s` has the logins numbered `2s` and `2s + 1`. The main user has slot 0. A
- * generated name depends only on the database and that number, so all logins can be found without the record.
+ * Each user can have two logins, so that its old password can keep working during a rotation. The user in slot `s` has
+ * the logins numbered `2s` and `2s + 1`, and the main user has slot 0. A generated name depends only on the database
+ * and the login's number, so all logins can be found without the record.
  *
- * A removed user's logins stay on the server, because objects can depend on them. Slots are assigned in turn
- * and reused only once nothing depends on their logins. That bounds the record, and a new user inherits nothing.
+ * A removed user's logins stay on the server, because objects can depend on them. Slots are assigned in turn and reused
+ * only once nothing depends on their logins. That bounds the record, and a new user inherits nothing.
  *
  * @module
  */
@@ -154,7 +155,10 @@ function limitsIn({ connectionLimit, shares }: LoginRecord): ConnectionLimits {
   return limitsOf({ users: shares }, connectionLimit);
 }
 
-/** Returns the limits that the logins have, or `undefined` if an earlier version divided the limit among them. */
+/**
+ * Returns the limits that the logins have. Returns `undefined` if an earlier version of the operator divided the limit
+ * among them, so that the limits count as outdated and are applied again.
+ */
 function appliedLimits(record: LoginRecord): ConnectionLimits | undefined {
   const { connectionLimit, shares, limitsPerUser } = record;
   const isDivided = connectionLimit !== undefined && shares !== undefined && !limitsPerUser;
@@ -206,8 +210,10 @@ export async function withLogin<T extends LoginRecord>(
   clear: (slot: number) => Promise<boolean>,
 ): Promise<T> {
   const [n, enabled] = [numberOf(record, login), enabledIn(record)];
+  // The notice about a removed `Owner` asks for a rotation, so a password for the main user clears it.
   if (login.user === undefined) record = { ...record, notice: undefined };
   if (n !== undefined) return enabled.includes(n) ? record : { ...record, logins: [...enabled, n] };
+
   const users = [...record.users ?? []];
   for (let i = 0; i < SLOTS; i++) {
     const slot = ((record.lastSlot ?? 0) + i) % SLOTS + 1;
@@ -235,6 +241,7 @@ export function withoutLogins<T extends LoginRecord>(
 ): { next: T; disabled: number[]; owners: number[] } {
   const requested = unwanted.flatMap((login) => numberOf(record, login) ?? []);
   const logins = enabledIn(record).filter((n) => !requested.includes(n));
+  // The end of a rotation's overlap sets no `endSessions`, and removes no user. The main user is never removed.
   const removed = requested.map(slotOf)
     .filter((slot) => endSessions && slot > 0 && !loginsIn(slot).some((n) => logins.includes(n)));
   const users = record.users?.map((user, i) => removed.includes(i + 1) ? { ...user, user: undefined } : user);

@@ -74,6 +74,7 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
     <T, R>(verb: CallVerb, operation: Operation<S, T, R>) =>
     (text: string, request: R, options: CallOptions) =>
       servers.perform(verb, options, (call) => onServer(operation, text, call, request));
+  // For an import, `spec.providerId` can be a plain name such as `orders`, which does not say on which server it is.
   const get = (text: string, call: Call) =>
     text.includes("/")
       ? onServer(engine.get, text, call, undefined)

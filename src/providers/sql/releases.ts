@@ -35,7 +35,10 @@ export function compareMajor(actual: Release, version: string): number {
   return wanted.map((part, i) => parts[i]! - part).find((difference) => difference !== 0) ?? 0;
 }
 
-/** Returns whether `actual` has a newer major version that the create accepts in place of its own. */
+/**
+ * Returns whether `actual` has a newer major version that the create accepts instead. For example, a manifest still
+ * says version 16 after all of the class's servers were upgraded to 18.
+ */
 export function mayStandIn(actual: Release, { engine, version, orNewer }: WantedRelease): boolean {
   if (orNewer === undefined || engine !== actual.engine || !NUMERIC.test(version)) return false;
   const isAllowed = orNewer.allowed?.some((allowed) => fits(actual, { engine, version: allowed })) ?? true;
@@ -45,6 +48,7 @@ export function mayStandIn(actual: Release, { engine, version, orNewer }: Wanted
 /** Returns the error for a spec that none of the `releases` fits. `subject` names their class. */
 export function noServer(subject: string, releases: readonly Release[], wanted: Release): ProviderError {
   const same = releases.filter(({ engine }) => engine === wanted.engine);
+  // If no server has the wanted engine, another version alone would not help, so suggest an engine too.
   const [other] = same.length === 0 ? releases : [];
   const versions = releases.filter(({ engine }) => engine === (other ?? wanted).engine)
     .map(({ engine, version }) => version.split(".", majorVersionParts(engine)).join("."));

@@ -56,7 +56,11 @@ export function addsTags({ tags = {} }: TagRequest): boolean {
   return Object.values(tags).some((value) => value !== null);
 }
 
-/** Returns whether new tags give a database to another tenant. */
+/**
+ * Returns whether new tags give a database to another tenant, so that the former tenant must lose its access. A
+ * namespace that was deleted and created again has a new UID, and counts as another tenant unless the handover says
+ * `sameTenant`.
+ */
 export function changesHands(before: Tags, after: Tags, { handover }: TagRequest): boolean {
   return !handover?.sameTenant && [TAG.cluster, TAG.namespace, TAG.namespaceUid]
     .some((tag) => tag in before && tag in after && before[tag] !== after[tag]);
@@ -75,5 +79,7 @@ export function checkNoClients(logins: readonly string[]): void {
  */
 export function releasesName(dropped: Tags, wanted: Tags): boolean {
   const same = (key: string) => key in dropped && dropped[key] === wanted[key];
+  // A retained database has no resource that waits for it. Otherwise, only the same resource gets the name, or a
+  // resource that was applied again under the same name in the same namespace.
   return TAG.retained in dropped || same(TAG.uid) || (same(TAG.namespaceUid) && same(TAG.crName));
 }

@@ -1,8 +1,12 @@
 /**
  * The rules for locking, undeleting and purging a database that PostgreSQL and MySQL share.
  *
- * Every `now` is the server's time in milliseconds since the Unix epoch. The operator's own clock never
- * decides whether a database is dropped.
+ * When `orders` is deleted, its database is *locked*: the logins are disabled, and the data stays until `purgeAt`.
+ * Meanwhile, a resource can get the database back, or an administrator can put it to use by hand. A purge would then
+ * destroy data that is needed, so each request is checked against what the server has now.
+ *
+ * Every `now` is the server's time in milliseconds since the Unix epoch. The operator's own clock never decides whether
+ * a database is dropped.
  *
  * @module
  */
@@ -61,9 +65,11 @@ export function newLock(
 export function checkUnlock(name: string, database: Database, { lock: expected }: UnlockRequest): void {
   const { lock } = database;
   if (lock === undefined) throw notLocked(name);
+  // Since the caller's read, the purge was postponed, or the database was undeleted and locked again.
   if (lock.purgeAt !== expected.purgeAt) {
     throw refusal(name, "busy", "InvalidState", `is now locked until ${lock.purgeAt}`);
   }
+  // A partly purged database still has its lock, but must not come back as if it had all its data.
   checkState(database, "Locked");
 }
 
@@ -104,6 +110,7 @@ export const DROP_BY_HAND =
 
 /** Throws `rejected` unless the operator created the database, and may therefore drop it. */
 export function checkCreated(name: string, { dropAdvice }: Database): void {
+  // A provider sets `dropAdvice` only on a database that the operator did not create.
   if (dropAdvice === undefined) return;
   const text = `is not dropped, because the operator did not create it. ${dropAdvice}`;
   throw refusal(name, "rejected", "NotCreated", text);

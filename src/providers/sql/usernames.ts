@@ -1,8 +1,9 @@
 /**
  * The rules for `spec.username` and `users[].username` that PostgreSQL and MySQL share.
  *
- * A chosen name stands in for a login's generated name, and the server itself says for which: see
- * `postgres/usernames.ts` and `mysql/usernames.ts`.
+ * All tenants of a server share its usernames. A tenant must not take a name that the server trusts, as in
+ * `pg_hba.conf`, or that the operator will generate for someone else. A chosen name replaces a login's generated name,
+ * and a mark on the server says which login it is: see `postgres/usernames.ts` and `mysql/usernames.ts`.
  *
  * @module
  */
@@ -49,8 +50,9 @@ export function checkUsername(
 }
 
 /**
- * Returns the record in which the user that holds `username` is removed, if `login` wants the name and that user has
- * no enabled login. A lock leaves such users, and the operator revokes only the enabled ones.
+ * Returns the record without the user that holds `username`, if `login` wants the name and the holder has no enabled
+ * login. A lock leaves such users. The operator removes only users with enabled logins, so the holder would otherwise
+ * keep the name after an undelete, for example if its `access` has changed meanwhile.
  */
 export function withoutIdleHolder<T extends LoginRecord>(
   record: T,
@@ -66,6 +68,7 @@ export function withoutIdleHolder<T extends LoginRecord>(
 
 /** Throws unless login `n` of the same database, which has the name, belongs to a removed user. */
 export function requireRemoved(record: LoginRecord, n: number, chosen: ChosenName): void {
+  // Logins 0 and 1 are the main user's. Any other login without a `user` belongs to a removed user.
   if (n < 2) throw usernameTaken(chosen, "belongs to the database's main user");
   const { user } = userAt(record, n);
   if (user === undefined) return;
