@@ -1,8 +1,9 @@
 /**
- * Gives the roles in the class parameter `connectRoles` the right to connect to the record database and the class's databases.
+ * Lets the roles in the class parameter `connectRoles` connect to the record database and the class's databases. These
+ * databases are closed to `PUBLIC`, so a pooler or an administrator's `pg_dumpall` would otherwise fail.
  *
- * The operator revokes only what it granted. A record lists those roles for its database. Classes can share a
- * record database, so the comment on the record database's schema lists them for each class.
+ * The operator revokes only what it granted. A record lists the granted roles for its database. Classes can share a
+ * record database, so the comment on the record database's schema lists the granted roles for each class.
  *
  * @module
  */
@@ -37,8 +38,8 @@ const PATH_FIXES = `SELECT fix FROM pg_roles inheritor, LATERAL (
     AND (inheritor.oid = r.oid OR inheritor.rolcanlogin AND NOT inheritor.rolsuper AND inheritor.rolname <> session_user)`;
 
 /**
- * Returns the end of a query for those of the `roles` that exist and are neither the operator's nor a tenant's.
- * A built-in role cannot be given a `search_path`.
+ * Returns the end of a query for the *platform's* roles among `roles`: they exist, and are neither the operator's nor a
+ * tenant's, which would then reach every database. A built-in role cannot be given a `search_path`.
  */
 const OF_PLATFORM = (roles: readonly string[]) =>
   `FROM pg_roles r WHERE rolname = ${among(roles)}
@@ -93,6 +94,7 @@ function regrant(name: string, owner: string, before: readonly string[], after: 
   const statements = [
     ...before.filter((role) => !after.includes(role) && role !== owner).map((role) => {
       const revoke = `REVOKE ${on} FROM ${identifier(role)}`;
+      // The role may have been dropped since it got the grant.
       const body = `BEGIN ${revoke}; EXCEPTION WHEN undefined_object THEN NULL; END`;
       return `DO ${literal(body)}`;
     }),
@@ -162,11 +164,14 @@ export async function recordDatabaseGrants(
     FROM pg_database d, (SELECT ${ACCEPTED(roles)} AS accepted) a WHERE datname = current_database()`,
   );
   const { name, owner, note, accepted, lacks, here, elsewhere } = row!;
+
   const { [classId]: before = [], ...others } = byClass.parse(tryParseJson(note));
   const ofOthers = Object.values(others).flat();
   // The comment in another record database cannot be read from here, so every grant on that record database counts.
   const omitted = [...new Set([...here.filter((role) => ofOthers.includes(role)), ...elsewhere])].sort();
   if (!lacks && `${before}` === `${accepted}`) return { statements: [], omitted };
+
+  // A role keeps its grant until the last class that shares the record database stops listing it.
   const unneeded = before.filter((role) => !ofOthers.includes(role));
   const admitted = literal(JSON.stringify({ ...others, [classId]: accepted }));
   const comment = `COMMENT ON SCHEMA ${RECORD_DATABASE} IS ${admitted}`;

@@ -115,6 +115,7 @@ export function hbaRefusal(error: unknown, login: "operator" | "created"): strin
 /** Converts any error to a {@linkcode ProviderError}. An error from `beforeSend` is returned unchanged. */
 export function asProviderError(call: Call, error: unknown): unknown {
   if (error instanceof ProviderError || call.isFence(error)) return error;
+  // If a change was sent and no answer came, the server may have committed it. Before that, a retry is always safe.
   const lost = call.sent ? lostResponseClass(call.verb) : "retryable";
   if (error instanceof DeadlineError) {
     return new ProviderError(lost, error.message, { code: TIMED_OUT, cause: error });

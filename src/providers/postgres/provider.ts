@@ -106,9 +106,11 @@ async function readPage(
   for (const row of page.rows) {
     try {
       const database = server.parse(row, page.identity)?.database;
+      // The record of a dropped database stays, but the database must look absent.
       if (database === undefined || database.providerState === DROPPED) continue;
       if (wanted.every(([key, value]) => database.tags[key] === value)) items.push(database);
     } catch (error) {
+      // One invalid record must neither fail the whole list nor make its database look deleted.
       unreadable.push(unreadableRecord(idOfRow(row, page.identity), row.record!, error));
     }
   }

@@ -70,6 +70,7 @@ export const recordSchema = z.looseObject({
     }).optional(),
     settings: z.looseObject({ database: settingsSchema, owner: settingsSchema }).optional(),
   }).optional(),
+  /** The state of the requests that replace the database's data. See `transfer/request.ts`. */
   transfers: z.looseObject({
     generation: z.int().min(0),
     /** The generation of the last commit before `last` was accepted. */
@@ -140,7 +141,7 @@ export const recordSchema = z.looseObject({
   ...LOGIN_FIELDS,
   /** The SCRAM verifier of the owner role's password. An `Owner` user can change that password. */
   verifier: z.string().optional(),
-  /** Those of the other logins, by their number. A move needs them, and only a superuser can read the server's. */
+  /** The verifiers of the other logins, by number. A move needs them, and only a superuser can read the server's. */
   verifiers: z.record(z.string(), z.string()).optional(),
   /** The class's `connectRoles` that were granted `CONNECT`, in order. */
   connectRoles: z.array(z.string()).readonly().optional(),

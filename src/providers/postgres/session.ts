@@ -102,6 +102,7 @@ export class Session {
 
   /** Runs `work` on a second connection, as in {@linkcode ServerPool.runIn}. Do not nest calls. */
   alongside<T>(work: Work<T>, database = this.database): Promise<T> {
+    // On a full server, only a kept connection is left, and that leads only to the record database.
     if (this.inRecordDatabase && database === this.database) {
       return this.pool.runInOrKept(this.call, database, work);
     }
@@ -285,17 +286,20 @@ export class ServerPool {
     };
     const onAbort = () => release(false);
     signal.addEventListener("abort", onAbort, { once: true });
+
     const { database } = this.target;
     const inRecordDatabase = new RegExp(RECORD_DATABASES).test(database);
     const session = new Session(this, client, call, this.options.onStatement, database, inRecordDatabase);
     let clean = false;
     try {
+      // A connection from `runAs` has had this setting from its start. See `#open`.
       if (!("user" in this.target) && !this.#writable.has(client)) await session.query(`SET ${READ_WRITE}`);
       this.#writable.add(client);
       const result = await work(session);
       clean = true;
       return result;
     } catch (error) {
+      // After these errors, the connection is known to be intact. After any other, a statement may still be running.
       clean = isStatementError(error) || error instanceof ProviderError || call.isFence(error);
       throw error;
     } finally {
@@ -343,6 +347,7 @@ export class ServerPool {
       signal,
     };
     return await withDeadline(deadline, async (signal) => {
+      // An earlier call needed the fallback. Reuse its idle connection instead of trying the other transport again.
       if (fallback !== undefined && fallback.idleCount > fallback.waitingCount) {
         return await connect(fallback, signal);
       }
@@ -354,6 +359,7 @@ export class ServerPool {
         const state = sqlState(error);
         if (fallback === undefined || (state !== undefined && state !== "28000")) throw error;
         return await connect(fallback, signal).catch((second: unknown) => {
+          // A refusal by the server says more than a connection error.
           throw state !== undefined && sqlState(second) === undefined ? error : second;
         });
       }
@@ -364,7 +370,8 @@ export class ServerPool {
     const { address, timeoutMs } = this.options;
     // @ts-types="@types/pg"
     const { default: pg } = await import("pg");
-    // A startup option would hide the server's default, which the operator reads. A tenant's code could reset a SET.
+    // The operator's own sessions get READ_WRITE with SET, because a startup option would hide the server's default,
+    // which the operator reads. `runAs` uses a startup option, because a tenant's code could reset a SET.
     const isTenant = "user" in this.target;
     const settings = isTenant ? [...SETTINGS, READ_WRITE] : SETTINGS;
     const pool = new pg.Pool({

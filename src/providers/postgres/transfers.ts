@@ -27,12 +27,13 @@ const ENDS: Readonly<Record<TransferKind, { source: End<Source>; target: End<Tar
   Undo: { source: () => REPLACED_DATA, target: undoTarget },
   Move: { source: moveSource, target: moveTarget },
   Recovery: {
+    // A recovery `reopens` if it puts a left-behind database back into service in place. Then nothing is copied.
     source: (steps, transfer) => reopens(transfer) ? REPLACED_DATA : databaseSource(steps, transfer),
     target: (steps, transfer) => (reopens(transfer) ? reopeningTarget : recoveryTarget)(steps, transfer),
   },
   Backup: { source: ownDatabase, target: backupTarget },
   ScheduledBackup: { source: ownDatabase, target: backupTarget },
-  // Without its description, a backup can only be closed.
+  // A trial reads its backup through `backupSource` below. This source has no description, and can only be closed.
   Trial: { source: (_, transfer) => backupSource(undefined, transfer), target: trialTarget },
 };
 
@@ -46,6 +47,7 @@ export function createTransfers(perform: Perform): Transfers {
       const target = ENDS[transfer.kind].target(steps, transfer);
       return {
         ...target,
+        // An application may be down until the abort, so a typo in the list of servers must not prevent it.
         abort: (mayRetry, options) => target.abort(mayRetry, { ...options, mayUseLastList: true }),
       };
     },

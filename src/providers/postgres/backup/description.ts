@@ -23,6 +23,7 @@ const list = <T extends z.ZodType>(item: T, max = 10_000) => z.array(item).max(m
 const encoding = PER_DATABASE.encoding.schema;
 const limit = z.int32().min(-1);
 const mentions = list(z.object({ role: name, objects: list(text, 4), isManaged: z.boolean() }));
+/** A forged description must not bring in a setting that chooses a role or loads a library. */
 const settings = z.record(text.min(1).refine((key) => !new RegExp(NEVER_CARRIED, "i").test(`${key}=`)), text);
 
 const extension = z.object({

@@ -28,7 +28,7 @@ export interface OpenedForBackup {
   readonly obstacle: LoadBlocker | undefined;
 }
 
-/** Returns the source that reads the resource's own database, whoever else uses that. */
+/** Returns the source that reads the resource's own database. Unlike a move, it accepts other writers. */
 export function ownDatabase(
   { change }: Steps,
   { source: { id }, owner }: TransferRef,
@@ -50,9 +50,11 @@ export function ownDatabase(
       }),
     open: (login, options) =>
       change(id, options, async (step) => {
+        // An earlier attempt may have left its login.
         await closeSource(step, owner);
         const { found, description } = await inspect(step);
         const { contents, forcing } = description;
+        // Any user can create a large object that the owner cannot read, so the dump also needs that user's rights.
         const grants = usersWithObjects(found, await ownRoles(step.session, found.key))
           .map((user) => grantRole(user, copyLoginName(found.key, owner)));
         const details = {
@@ -66,6 +68,7 @@ export function ownDatabase(
   };
 }
 
+/** Returns why the operator could not load this backup. The backup is taken anyway, with a warning. */
 async function blockerOf(step: Step, description: Description): Promise<LoadBlocker | undefined> {
   if (description.privileged.length > 0) {
     return { message: loadByHand(description), needsAdministrator: true };
@@ -84,6 +87,7 @@ export function backupSource(description: unknown, load: LoadRequest): Source<De
   const open = () =>
     Promise.try(() => {
       const described = parseDescription(description);
+      // The load has only the owner's rights, which are not enough to create the `privileged` objects.
       if (described.privileged.length > 0) throw cannotRestore(loadByHand(described));
       requireSameOwners(described.limitedObjects, load, "backup");
       const knownUsers = knownUsersIn(described.record);

@@ -1,5 +1,8 @@
 /**
- * The targets of a backup and of its trial. The bucket decides both, so neither writes the database's record.
+ * The targets of a backup and of its trial.
+ *
+ * Neither changes live data, and the operator commits both by writing to the bucket. So they do not write the
+ * database's record, and most of their steps do nothing.
  *
  * @module
  */
@@ -77,6 +80,7 @@ async function prepareTrial(
   const { server, session } = step;
   const found = await step.readRecord();
   requireState(found, owner, found.database.state === "Available");
+  // A trial drops every staging database, and uses the same login as a restore. It would destroy a restore's work.
   if (found.record.transfers?.last.outcome === "open") {
     throw new ProviderError("busy", "A restore or a move of the database has not ended", {
       code: "InvalidState",
@@ -85,9 +89,11 @@ async function prepareTrial(
   requireLoadable(found, source);
   await regainRoles(session, found);
   await requireConfinedIfNew(session, found);
+
   await removeStaging(step, found);
   const name = newSiblingName(found.row, "staging");
   const { notices, ...plan } = await makeStaging(step, found, name, source);
+
   const connect = grantConnect(found.owner, name, copyLoginName(found.key, FILLER));
   const target = await admit(step, { ...found, name }, FILLER, login, connect);
   const program = copyProgram(
@@ -100,7 +106,8 @@ async function prepareTrial(
 async function discardTrial(step: Step): Promise<void> {
   const found = await step.readRecord();
   const { transfers } = found.record;
-  // A restore has replaced the trial's database and login with its own.
+  // A restore has replaced the trial's database and login with its own. An open request without `staging` has no
+  // database to protect.
   if (transfers?.last.outcome === "open" && transfers.staging !== undefined) return;
   await regainRoles(step.session, found);
   await removeStaging(step, found);

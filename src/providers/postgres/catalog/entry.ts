@@ -1,5 +1,6 @@
 /**
- * Converts catalog rows to databases.
+ * Converts a catalog row, which joins a database with its record, to the `Database` that the provider reports. The two
+ * can disagree, because someone can drop, replace or restore either by hand. `standing.ts` says how they relate.
  *
  * @module
  */
@@ -77,6 +78,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
     standing,
     owner,
     exists,
+    // The stored record describes an earlier import of this name, and must not give its tenant the new database.
     record: standing === "recreated" ? undefined : stored,
     row,
     stamp: isCreatedByOperator(key) && exists ? row.stamp ?? 0 : undefined,
@@ -87,6 +89,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
 
 /** Returns whether the row has a database that a record with the row's key could describe. */
 function canHaveRecord(row: CatalogRow): boolean {
+  // Nobody may adopt a database that another record claims, or the operator's own databases, or a sibling.
   if (row.owner === null || row.claimed || new RegExp(RECORD_DATABASES).test(row.name)) return false;
   if (new RegExp(SIBLINGS).test(row.name)) return false;
   return isCreatedByOperator(row.key) || (row.key === row.name && !row.template); // Templates cannot be imported.
@@ -121,7 +124,11 @@ function describe(facts: Facts, origin: RowOrigin): Database {
   };
 }
 
-/** An undelete or a move puts the import's own name into service again, so no statement may have it. */
+/**
+ * Says how to drop an import, which the operator never drops itself. By the time that someone pastes the SQL, an
+ * undelete or a move may have put the import's name into service again. So SQL is given only after a move has renamed
+ * the database, and it names only siblings.
+ */
 function dropAdviceOf(facts: Facts): string {
   const hasLeft = !facts.exists && facts.record?.transfers?.move?.switchedAt !== undefined;
   if (!hasLeft) return DROP_BY_HAND;
@@ -140,6 +147,7 @@ function fromRecord(record: DatabaseRecord, { standing, row }: Facts, { endpoint
     createdAt,
     ...(row.size !== null && { usedBytes: row.size }),
     ...(lock && { lock: describeLock(lock, row.now.getTime()) }),
+    // An outdated record can say that a copy is incomplete although it is in service.
     ...(copy && standing !== "recordOutdated" && {
       copy: {
         attempt: copy.attempt,
@@ -153,6 +161,8 @@ function fromRecord(record: DatabaseRecord, { standing, row }: Facts, { endpoint
           }),
       },
     }),
+    // Siblings can exist that the record does not name. A database that someone has created again is reported here too,
+    // so that its earlier restore points do not expire (`withRecreation`).
     ...((record.transfers || row.siblings || isRecreated(row, record)) &&
       { transfers: transferRecordOf({ row, record }) }),
     // Report the endpoint as soon as creation has finished, even if the database fails later. The operator
@@ -192,6 +202,7 @@ function groupsWithoutRights(facts: Facts): string[] | undefined {
   if (standing !== "ours" || record === undefined || isIncomplete(record)) return undefined;
 
   const levels = new Set(enabledIn(record).map((n) => userAt(record, n).access));
+  // `Owner` users have no group, because they act as the owner role.
   const groups = [...levels].filter((access) => access !== "Owner").map((access) => groupOf(facts, access));
   const lacking = groups.filter((group) => lacksDefaultPrivileges(row, group));
   return lacking.length > 0 ? lacking.sort() : undefined;
@@ -210,6 +221,7 @@ function needsGrants({ standing, record, row }: Facts): boolean {
   if (record.copy?.stage !== undefined) return false;
   // Every role can already connect, and a grant could hide that from the next read.
   if (stateOf(standing, row, record).problem?.kind === "Exposed") return false;
+  // The record lists the roles that got the grant, so the comparison also finds a role that must lose it.
   return row.lacks_grant || `${record.connectRoles ?? []}` !== `${row.connect_roles ?? []}`;
 }
 

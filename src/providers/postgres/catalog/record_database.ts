@@ -1,8 +1,8 @@
 /**
- * The operator's own database on each server (the record database). It holds every record and every mutex.
- * Tenants cannot connect to it, so they can neither forge a record nor hold a mutex.
+ * The operator's own database on each server (the record database). It holds every record and every mutex. A tenant
+ * that could connect to it might forge a record or hold a mutex, so the operator then stops using it.
  *
- * Roles that cannot act as each other need separate record databases, which the class parameter `recordDatabase` names.
+ * Operators whose roles cannot act as each other need separate record databases: see the parameter `recordDatabase`.
  *
  * The first mutation on a server creates the record database. Reads create nothing, so that polling an empty server
  * does not get in the way of restoring a backup into it.
@@ -75,6 +75,7 @@ const IS_ADMINISTRATOR = (role: string) =>
 const CAN_BE_OWNER =
   "pg_has_role(datdba, CASE WHEN current_setting('server_version_num')::int < 160000 THEN 'MEMBER' ELSE 'SET' END)";
 
+/** Returns SQL for the first role that may connect to a database and meets `condition`. Grantee 0 is `PUBLIC`. */
 const GUEST = (condition: string) =>
   `(SELECT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END
     FROM aclexplode(coalesce(datacl, acldefault('d', datdba)))
@@ -171,6 +172,7 @@ export async function inspectRecordDatabase(
     });
     return await inspect();
   };
+
   let row = await inspect();
   const has = async (condition: string) => (await session.query(`SELECT 1 WHERE ${condition}`)).length > 0;
   if (create && row.store === null) {
@@ -181,6 +183,8 @@ export async function inspectRecordDatabase(
     );
   }
   const { store, store_owner: owner, store_open: open, store_trusted: trusted } = row;
+  // If the database is open but refuses the operator, the operator's role needs a grant, as after an administrator has
+  // replaced that role. If the database is not open, its creation is unfinished, and only a mutation may finish it.
   if (trusted && (open ? !await has(`has_database_privilege('${store}', 'CONNECT')`) : create)) {
     const grant =
       `REVOKE ALL ON DATABASE ${store} FROM PUBLIC; GRANT CONNECT ON DATABASE ${store} TO SESSION_USER`;
@@ -199,6 +203,8 @@ export async function hasTable(session: Session, owner: string, create: boolean)
     FROM pg_class WHERE relnamespace = to_regnamespace('${RECORD_DATABASE}') AND relname = 'records'`,
   );
   if (table === undefined ? !create : table.writable) return table !== undefined;
+
+  // The table is missing and a mutation needs it, or the operator's former role created it.
   const define = `CREATE SCHEMA IF NOT EXISTS ${RECORD_DATABASE};
     CREATE TABLE IF NOT EXISTS ${RECORDS} (key text COLLATE "C" PRIMARY KEY,
       database text COLLATE "C" NOT NULL UNIQUE, owner text COLLATE "C" NOT NULL, record text NOT NULL)`;

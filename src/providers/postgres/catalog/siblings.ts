@@ -1,9 +1,10 @@
 /**
- * Finds a database's siblings: the staging and replaced databases of its restores, which have the same owner role.
- * The database that a move has left behind also becomes a sibling, if it is an import or its name is needed again.
+ * Finds a database's siblings: extra databases that have the same owner role. A restore of `orders` fills a
+ * `db_staging__…`, and keeps the former data as `db_replaced__…`. What a move has left behind becomes `db_moved__…`, if
+ * it is an import or its name is needed again.
  *
- * A sibling's name says whose it is and when it was made, so a lost or outdated record hides none. Tenants can
- * neither create nor rename databases. Only the record says whether replaced data may be dropped.
+ * A sibling's name says whose it is and when it was made, so a lost or outdated record hides none. Tenants can neither
+ * create nor rename databases. Only the record says whether replaced data may be dropped.
  *
  * @module
  */
@@ -54,6 +55,8 @@ export function newSiblingName(row: CatalogRow, kind: Kind): string {
 export function replacedOf({ row, record }: Family): Replaced[] {
   return siblingsOf(row, "replaced").map((sibling) => {
     const noted = record?.transfers?.replaced?.find(({ name }) => name === sibling.name);
+    // The name alone is no proof: the data may be an import's original, or an administrator may have created another
+    // database under this name. Such data gets no window, so it never expires.
     const created = noted !== undefined && !isRecreated(sibling, noted);
     const ageSeconds = Math.max(0, Math.floor((row.now.getTime() - timeOf(sibling.name)) / 1_000));
     const { windowSeconds, servedMs } = created ? noted : {};
@@ -76,12 +79,17 @@ export function leftBehindDataOf({ row, record }: Family): LeftBehindData | unde
   const { stage, switchedAt: time, hasReturned } = record?.transfers?.move ?? {};
   if (stage !== "retired" || time === undefined) return undefined;
   const siblingName = siblingPrefix(row.key, "moved") + Date.parse(time);
+  // Until it is renamed, the data is still under the database's own name.
   const { name, instance, limit } = siblingsOf(row, "moved").find((each) => each.name === siblingName) ?? row;
+  // Someone has dropped the database (it then has no `limit`), has begun to drop it, or has created it again.
   if (limit === null || limit === HALF_DROPPED || isRecreated({ instance }, record)) return undefined;
   return { name, limit, siblingName, point: pointName(hasReturned ? "Returned" : "Moved", time), time };
 }
 
-/** Returns the transfer state with the time at which someone was found to have created the database again, if anyone has. */
+/**
+ * Returns the transfer state, with `recreatedAt` if someone has dropped the database and created it again. The new
+ * database may be empty, so the earlier restore points may be the last copies of the data, and must not expire.
+ */
 export function withRecreation({ row, record }: Family): DatabaseRecord["transfers"] {
   if (!isRecreated(row, record)) return record?.transfers;
   // A database without any request can still have backups to protect.
@@ -95,7 +103,8 @@ export function transferRecordOf(family: Family): TransferRecord {
     withRecreation(family) ?? {};
   const leftBehind = leftBehindDataOf(family);
   const { key, name, owner_can_log_in } = family.row;
-  // The owner of an import may keep its login. A move closes that database by renaming it.
+  // The owner of an import may keep its login. A move closes that database by renaming it. An import whose lost server
+  // has come back (`hasReturned`) is closed without a rename, so its name is no sign that it is open.
   const isOpen = isCreatedByOperator(key)
     ? owner_can_log_in === true
     : leftBehind?.name === name && !move?.hasReturned;

@@ -50,6 +50,7 @@ export class Sizes {
   }
 
   #update({ name, size }: Sized, late: boolean): void {
+    // An empty page still has one row, without a name.
     if (name === null || (size === null && late)) return;
     if (size === null) this.#last.delete(name);
     else this.#last.set(name, size);

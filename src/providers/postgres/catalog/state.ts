@@ -29,6 +29,8 @@ const DELETING: State = { state: "Deleting", providerState: "Deleting" };
 
 /** Returns the state of a database with this standing. */
 export function stateOf(standing: Standing, row: CatalogRow, record: DatabaseRecord | undefined): State {
+  // The resource was deleted (`row.locked` is the mutex, and unrelated). `Locked` promises that the data is still
+  // there, which is false once a purge has begun or someone has dropped the database.
   if (record?.lock !== undefined) {
     const isGone = (standing === "missing" || standing === "nameTaken") &&
       !hasLeftBehindSiblings(row, record);
@@ -56,6 +58,7 @@ function stateOfOurs(row: CatalogRow, record: DatabaseRecord): State {
   if (!record.ready && row.connectable) {
     return { state: "Failed", providerState: NOT_EMPTY, mayHoldData: true };
   }
+  // `ready` says only that the database accepts connections. It is `unchecked` until the create's last step.
   if (!record.ready || record.unchecked) return unfinishedCreate(row, record);
   if (isIncomplete(record)) return COPYING;
   return departure(record) ?? damage(row) ?? exposure(row, record) ?? AVAILABLE;
@@ -68,10 +71,13 @@ function stateWithoutDatabase(
 ): State {
   if (record.deleting) return unfinishedDelete(row);
   if (!record.ready) {
+    // Someone else took the name between the create's steps, so the create can never finish.
     if (standing === "nameTaken" && !row.locked) return { state: "Failed", providerState: "CreateRefused" };
     return unfinishedCreate(row, record);
   }
+  // A copy has dropped its own target to start again, so the database is not lost.
   if (record.copy?.stage === "discarding") return COPYING;
+  // After a move, the data can remain under a sibling's name. Otherwise, someone else has dropped the database.
   return hasLeftBehindSiblings(row, record)
     ? departure(record)!
     : { state: "Failed", providerState: DROPPED };
@@ -101,6 +107,7 @@ function unfinishedDelete(row: CatalogRow): State {
 /** Returns the state of a database that a move has closed. One that waits for its purge is `Locked` instead. */
 function departure({ transfers }: DatabaseRecord): State | undefined {
   switch (transfers?.move?.stage) {
+    // A move disables the logins at `stopped`, and has left the database behind at `retired`.
     case "stopped":
     case "switched":
       return { state: "Modifying", providerState: "Moving", problem: { kind: "Offline" } };
@@ -124,6 +131,8 @@ function damage(row: CatalogRow): State | undefined {
 
 /** Returns the state of a database that someone has created again, with PostgreSQL's default privileges. */
 function exposure(row: CatalogRow, record: DatabaseRecord): State | undefined {
+  // The operator revokes `PUBLIC`'s access in each create, so untouched privileges mean that someone else created the
+  // database. An import keeps its grants, because its earlier applications may depend on them.
   const isOpen = row.pristine || (row.public && isRecreated(row, record));
   if (!isCreatedByOperator(row.key) || !isOpen) return undefined;
   const message = `Every tenant on the server can connect to database ${row.name}, because it was created ` +

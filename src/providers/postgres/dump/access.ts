@@ -1,8 +1,9 @@
 /**
  * Ends the access that a copy needed, and any that was given away meanwhile.
  *
- * A restore runs the source's code, such as the functions in constraints, as the target's owner. That code can
- * also leave the owner role and act as the copy's login. The source may belong to another tenant.
+ * A load runs the source's code, such as the functions in constraints, as the target's owner. That code can also leave
+ * the owner role and act as the copy's login. If team B copies team A's database, A's code could thus grant A access
+ * to the copy, and A could read whatever B writes later. So the commit undoes such changes before B gets a Secret.
  *
  * @module
  */
@@ -35,6 +36,7 @@ export async function dropLogin(
   login: string,
 ): Promise<void> {
   if (!await roleExists(session, login)) return;
+  // Do this first, so that a login that cannot be dropped does not keep the attribute.
   await revokeBypass(session, login);
   if (found !== undefined) {
     // In a source, the sessions, grants and prepared transactions of others must stay as they are.
@@ -43,10 +45,12 @@ export async function dropLogin(
     const roles = isTarget ? [login, found.owner] : [login];
     await endAccess(session, scope, roles, []);
     await endPrepared(session, scope, roles);
+
     const names = (await ownRoles(session, found.key)).map(({ name }) => name);
-    // The tenant's code could act as the login of another dump, and change its password.
+    // A visit can run the tenant's code, which could act as another dump's login with BYPASSRLS and set its password.
     const withheld = [visitorName(found.key), ...await bypassingRoles(session, names)];
     const others = names.filter((name) => !withheld.includes(name));
+    // PostgreSQL drops no role that has objects or grants. Its objects in the tenant's database go to the owner.
     for (const { database } of await session.query<{ database: string }>(DEPENDENTS, [login, found.name])) {
       const own = database === found.name;
       const text = own
@@ -70,7 +74,10 @@ async function revokeBypass(session: Session, login: string): Promise<void> {
 
 const GRANTEE = "CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END";
 
-/** Revokes what the owner has granted in its database, on existing and future objects, unless `kept` is true. */
+/**
+ * Revokes what the owner has granted in its database, on existing and future objects, unless `kept` is true.
+ * `PUBLIC` (grantee 0) keeps what PostgreSQL gives it by default, such as `EXECUTE` on routines.
+ */
 const REVOKE_GRANTS = (kept: string) =>
   `DECLARE statement text; BEGIN FOR statement IN
   SELECT DISTINCT format('REVOKE %s ON %s FROM %s CASCADE', privilege_type, name, ${GRANTEE})
@@ -112,6 +119,7 @@ export async function resetAccess(session: Session, found: CatalogEntry): Promis
   if (left !== undefined) {
     throw cannotCopy(`Role "${left}" keeps its access to the target. Ask an administrator to revoke it.`);
   }
+
   const [shared] = await session.query<Record<"grantees" | "databases", string[]>>(SHARED, [name, owner]);
   const [role, database] = [`ALTER ROLE ${identifier(owner)}`, `ALTER DATABASE ${identifier(name)}`];
   const statements = [

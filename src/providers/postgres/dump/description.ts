@@ -52,7 +52,8 @@ export function searchPathFor(source: Description, targetOwner: string): string 
 /** Returns the encoding in which a target needs the dump. Throws `rejected` if a backup has another. */
 export function encodingFor({ contents: { encoding }, backup }: Description, target: Contents): string {
   if (encoding !== "SQL_ASCII" || target.encoding === encoding) return encoding;
-  // COPY does not check SQL_ASCII input, and would store text that the target cannot read.
+  // COPY does not check SQL_ASCII input, and would store text that the target cannot read. So a live source is dumped
+  // in the target's encoding. A backup has already been dumped.
   if (backup === undefined) return target.encoding;
   throw cannotCopy(
     `The backup has the encoding SQL_ASCII, which cannot be converted to ${target.encoding}. ` +

@@ -1,6 +1,10 @@
 /**
  * Finds what a copy cannot reproduce, and either refuses the copy or describes the difference.
  *
+ * The dump and the load have only the rights of a database's owner. What the owner cannot read or create would fail the
+ * Job, or be silently missing. `checkSource` inspects the source alone. `compare` checks it against the empty target,
+ * and lists the entries of the dump that the load must skip.
+ *
  * The queries run as a visitor and read only the system catalogs and extensions' tables.
  * OIDs below 16384 belong to the system.
  *
@@ -313,6 +317,7 @@ export function compare(
     const cause = `The owner cannot install the source's extensions. ${aboutTemplate}`;
     throw cannotCopy(installAdvice(cause, where, source, target));
   }
+
   const skip: string[] = [];
   const notices = (["encoding", "locale"] as const).filter((key) => source[key] !== target[key])
     .map((key) => `The ${noun} has the ${key} ${target[key]}, and its source has ${source[key]}.`);
@@ -321,6 +326,7 @@ export function compare(
   if (gained.length > 0) {
     notices.push(`The ${noun} gains the extensions ${gained.join(", ")} from its template.`);
   }
+
   const omitted = omittedExtensions(source, target);
   skip.push(...omitted.flatMap(({ name }) => [`EXTENSION - ${name}`, `COMMENT - EXTENSION ${name}`]));
   notices.push(...omitted.map((extension) => {
@@ -328,6 +334,7 @@ export function compare(
       `The ${noun} lacks the extension ${extension.name}, which only an administrator can install.`;
     return installAdvice(cause, `afterward, ${where}, if you need it`, source, target, [extension]);
   }));
+
   for (
     const { name, version, tables, hasRows } of source.extensions.filter((each) => !omitted.includes(each))
   ) {
@@ -344,6 +351,8 @@ export function compare(
       notices.push(`Your changes to the tables of the extension ${name} were not copied.`);
     }
   }
+
+  // The target already has these schemas, so creating them would fail. Only a schema's owner can comment on it.
   for (const { name, owned } of target.schemas) {
     skip.push(`SCHEMA - ${name}`, ...(owned ? [] : [`COMMENT - SCHEMA ${name}`]));
   }

@@ -5,6 +5,10 @@
  * materialized view. After a loss, nobody can repair the source. But the load computes those values again, and no dump
  * says which path the application had. So the functions get a path only if every path that works gives the same result.
  *
+ * For example, a generated column calls a function that uses `rate()` without a schema. If only one schema has a
+ * `rate`, the name is unambiguous. If each customer's schema has its own, a guess could store wrong values without an
+ * error. No function then gets a path, and a load that needs one fails with advice.
+ *
  * The scripts are for psql, which runs them in the target with only the owner's rights.
  *
  * @module

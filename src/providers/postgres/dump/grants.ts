@@ -1,6 +1,9 @@
 /**
- * Repeats a source's grants in a copy. As in `revokes.ts`, the target generates the statements from its own
- * catalogs, so a source can neither inject anything through a name nor choose a role that the operator did not list.
+ * Repeats a source's grants in a copy. The dump omits them, because they name the source's roles, which the target may
+ * lack or must not let in. `sharing.ts` decides which role of the target, if any, stands for each role of the source.
+ *
+ * The source prints each grant with a hash of the object's name, its `key`. The target generates the statements from
+ * its own catalogs, so a source can neither inject SQL through a name nor choose a role that the operator did not list.
  *
  * @module
  */

@@ -100,6 +100,7 @@ export function requireSameOwners(
 }
 
 function wayForward(kind: LoadRequest["kind"], isBackup: boolean): string {
+  // A copy is requested in the spec, which has no counterpart to `--allow-owner-change`.
   if (kind !== "Copy") {
     const verb = kind === "Move" ? "move" : "restore";
     return `Ask an administrator to follow ${ROW_SECURITY_GUIDE}, which uses "kubectl edb ${verb}" with --allow-owner-change.`;

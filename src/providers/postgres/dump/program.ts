@@ -2,6 +2,9 @@
  * The program that copies a database: `pg_dump` piped into `pg_restore`, with a watchdog on the source.
  * A backup runs only the first half, and its load only the second. The Job's streamer then stands in for the other.
  *
+ * The dump locks every table against schema changes. A migration would wait for it, and the application's queries would
+ * queue behind the migration. The watchdog therefore ends a dump that keeps blocking another session.
+ *
  * `program.sh` is a constant. Names reach libpq only in environment variables, which it never parses as
  * connection strings.
  *
@@ -224,25 +227,29 @@ function dumpVariables(
     AWAIT_START,
     WATCHDOG: watchdog(givesWay),
     CHECK_SOURCE: checks.join("; "),
+    // The program refreshes materialized views itself only under forced row-level security. See `views.ts`.
     LIST_KEYS: [LIST_REVOKES, LIST_GRANTS, ...(forcing === "none" ? [] : [LIST_VIEWS])].join(" UNION ALL "),
   };
 }
 
 function loadVariables(plan: CopyPlan): Record<string, string> {
   const { grantees = new Map(), omitted = [] } = plan.sharing ?? {};
+  // Only a superuser can create an event trigger or publish a whole schema. Another namespace gets no publications.
   const kinds = `EVENT TRIGGER|${plan.sharing ? "PUBLICATION TABLES IN SCHEMA" : "PUBLICATION"}`;
   const publications = omitted.flatMap((name) => [
     `PUBLICATION - ${name}`,
     `COMMENT - PUBLICATION ${name}`,
     `COMMENT - PUBLICATION ${identifier(name)}`,
   ]);
+  // The entries become a pattern for the lines of `pg_restore --list`, which prints a line break in a name as a space.
   const entries = [...plan.skip, ...publications].map((entry) =>
     entry.replace(/[\r\n]/g, " ").replace(/[$()*+.?[\\^{|]/g, "\\$&")
   );
   const skip = [`^[0-9]+; [0-9]+ [0-9]+ ((COMMENT - )?(${kinds}) |(${entries.join("|")}) [^ ]*$)`];
+
   const finish = [REPEAT_GRANTS, REPEAT_REVOKES, `${FORCE_AGAIN};`];
   if (plan.trial === "Schema") {
-    // A view can compute rows even if no table has any.
+    // A trial of the schema loads no rows, but a materialized view can compute rows even from empty tables.
     skip.push(REFRESH_ENTRIES);
   } else if (plan.forcing !== "none") {
     // A view that is refreshed before the policies apply would show the owner every row.

@@ -80,6 +80,7 @@ export async function checkRowSecurity(
 ): Promise<{ forcing: Forcing; notices: string[] }> {
   const findings = (await inner.query<Findings>(FINDINGS))[0]!;
   const { others, extensions, forced, suspended } = findings;
+  // The owner has no right to these rows, so BYPASSRLS must not copy them into a database where it owns every table.
   if (others.length > 0) {
     const tables = listed(others);
     const [owner, guide] = extensions.length > 0
@@ -93,6 +94,7 @@ export async function checkRowSecurity(
         `Ask an administrator to follow ${guide}.`,
     );
   }
+
   const notices = suspended.length === 0 ? [] : [
     "Forced row-level security is suspended in the source, and the target gets it back. If the source stays in use, " +
     `run this afterward as the owner of ${printable(found.name, 63)}: ${FORCE_AGAIN};`,
@@ -120,7 +122,9 @@ async function requireBypass(
   // For backups, the forcing would have to stay suspended, and the application would see the hidden rows.
   const refusal = (cause: string, lastingFix: string) =>
     cannotCopy(`${cause} ${purpose === "backup" ? lastingFix : suspension}`);
+
   const { major } = versionOf(row.version);
+  // Before PostgreSQL 16, only a superuser can give BYPASSRLS to a role.
   if (major < 16) {
     const table = printable(forced[0]!, 30);
     throw refusal(

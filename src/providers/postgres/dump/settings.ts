@@ -77,6 +77,7 @@ export async function trySettings(session: Session, target: CatalogEntry, source
   if (source.names.length === 0) return { settings: undefined, notices: [] };
   await session.mutate(setSettings(target, source.wanted));
   const { wanted: settings, names } = await readSettings(session, target);
+  // Remove the settings again, so that they do not affect the load.
   await session.mutate(setSettings(target, NONE, source.wanted));
   const lost = source.names.filter((name) => !names.includes(name));
   const lostNames = listed(lost);

@@ -98,6 +98,8 @@ export async function planSharing(
     const roles = all.map(({ role }) => role);
     return `${listed([...objects])} for ${listed(roles)}`;
   };
+
+  // A grant can go to another role or be left out. A policy is loaded as it is, so it needs the very same role.
   const policies = source.policies.filter(({ role }) => grantees.get(role) !== role);
   if (policies.length > 0) {
     throw cannotCopy(
@@ -105,6 +107,8 @@ export async function planSharing(
         (sameNamespace ? "create server-wide roles for these policies." : "copy the database."),
     );
   }
+
+  // The grants of the users' groups are not reported, because the operator gives the target's users their rights.
   const lost = source.grants.filter(({ role }) => !grantees.has(role) && !source.groups.includes(role));
   const notices = lost.length === 0 ? [] : [`The grants on ${describe(lost)} were not copied. ${rule}`];
   if (sameNamespace) {
@@ -118,6 +122,7 @@ export async function planSharing(
   return { sharing: undefined, notices };
 }
 
+/** Maps each role of the source whose grants are kept to its role in the target. Other tenants' roles get nothing. */
 async function granteesOf(session: Session, target: CatalogEntry, source: Sharing) {
   const shared = await session.query<{ name: string }>(
     `SELECT rolname::text AS name FROM pg_roles r WHERE rolname = ANY($1) AND NOT ${IS_TENANTS_OWN("r.oid")}`,

@@ -1,6 +1,10 @@
 /**
  * Explains why a resource cannot have its chosen names on a server that its database has left.
  *
+ * Suppose that `orders` moved from server A to B, and later needs a new database, which lands on A. The old database
+ * there still has its `spec.databaseName` and `spec.username`. The usual error would suggest an import, and would hide
+ * that the names belong to the resource's own restore point.
+ *
  * @module
  */
 import { TAG } from "../../../api/constants.ts";

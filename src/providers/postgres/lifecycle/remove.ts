@@ -1,8 +1,10 @@
 /**
- * Locks, purges and deletes databases.
+ * Locks, purges and deletes databases. When `orders` is deleted, `lock` ends the tenants' access and keeps the data.
+ * `purge` drops the data after the recovery window, unless someone has replaced, reopened or used the database.
+ * `remove` drops a database at once, even if it is in use.
  *
- * A drop has three steps: block connections, drop the database, drop the roles and the record. A repeated
- * call resumes after a crash.
+ * A drop has three steps: block connections, drop the database, drop the roles and the record. A repeated call resumes
+ * after a crash.
  *
  * @module
  */
@@ -79,7 +81,9 @@ export function lock(server: Server, id: DatabaseId, call: Call, request: LockRe
     const [stamp, stamping] = raiseStamp(found, STEP.lock);
     const record = { ...withRequestEnded({ ...removable(found), transfers: withRecreation(found) }), stamp };
     checkOwner(name, record.tags, request);
+    // A purge has begun, or the database is gone. Locking it again would make it look complete.
     if (record.lock !== undefined && database.state === "Deleting") return database;
+
     await regainRoles(session, found);
     await refuseRenamed(session, found);
     const roles = (await ownRoles(session, found.key)).map((role) => role.name);
@@ -87,11 +91,15 @@ export function lock(server: Server, id: DatabaseId, call: Call, request: LockRe
     const left = await endAccess(session, found, roles, first)
       .catch((error) => explainRefusal(session, found, error));
     await closeSiblings(session, found);
+
     const others = [...new Set([...left, ...await otherLogins(session, found)])];
     await session.mutate(saveRecord(found, {
       ...record,
+      // `endAccess` has reopened a database that an interrupted create or delete left closed, unless its DROP had
+      // begun.
       ...(found.exists ? { ready: true, deleting: undefined } : {}),
       logins: [],
+      // A repeated lock keeps the first OIDs, so that the purge still notices a database that was created again.
       instance: record.lock === undefined ? row.instance ?? undefined : record.instance,
       lock: newLock(record.lock, request, others, row.now.getTime()),
     }));
@@ -108,9 +116,12 @@ export function purge(server: Server, id: DatabaseId, call: Call, request: Purge
     if (found?.record !== undefined) await regainRoles(session, found);
     const roles = await ownRoles(session, keyOf(id));
     if (found === undefined) return await dropRoles(session, keyOf(id), roles);
+
     const { name, row, record, conflict, database } = found;
     if (record !== undefined) checkOwner(name, record.tags, request);
+    // `isReplacement` means that the resource is not being deleted, and wants an empty database for its missing one.
     if (request.isReplacement) requireNoReplacedData(found);
+    // Data that may remain waits for its purge time. If someone has dropped the database, there is nothing to wait for.
     const hasData = found.exists || conflict !== undefined || siblingsOf(row, "moved").length > 0;
     if (hasData || database.state === "Locked") checkDue(name, record?.lock, row.now.getTime());
     await destroyUnused(session, found, roles);
@@ -124,9 +135,13 @@ export async function destroyUnused(
   roles: readonly OwnRole[],
 ): Promise<void> {
   const { name, row, record, conflict } = found;
+  // An administrator may have created the database again, with other data. Or the record is from a backup, and has the
+  // purge time of an earlier deletion.
   const instances = [...found.exists ? [row] : [], ...siblingsOf(row, "moved")];
   const isReplaced = instances.some((each) => isRecreated(each, record)) || hasMissed(found, STEP.lock);
   if (conflict !== undefined || isReplaced) throw replacedByHand(name);
+
+  // The operator had shut every tenant out. If a login has access again, someone may be using the data.
   if (found.exists) {
     const [guest] = await session.query<{ name: string }>(TENANT_LOGIN, [name]);
     const login = row.public === true ? "PUBLIC" : (roles.find((role) => role.canLogIn) ?? guest)?.name;
@@ -146,6 +161,7 @@ export function remove(server: Server, id: DatabaseId, call: Call, request: Dele
   return server.run(call, async (session) => {
     const hasMutex = await session.tryMutex(id.name);
     const found = await server.get(call, session, id);
+    // Another session is already dropping the database.
     if (!hasMutex && found.database.state === "Deleting") return;
     if (!hasMutex) throw mutexHeld();
     const unlocked = { ...removable(found), lock: undefined };
@@ -163,6 +179,8 @@ export async function freeName(session: Session, name: string, tags: Database["t
     [name],
   );
   if (dropped === undefined || !releasesName(parseRecord(recordSchema, dropped.record).tags, tags)) return;
+
+  // The database's restore points still need its roles and its record.
   const kept = "SELECT FROM pg_database WHERE starts_with(datname, $1) OR starts_with(datname, $2)";
   const prefixes = [siblingPrefix(dropped.key, "replaced"), siblingPrefix(dropped.key, "moved")];
   if ((await session.query(kept, prefixes)).length > 0) return;
@@ -191,12 +209,15 @@ export async function destroy(
   { erasesReplaced = false }: DeleteRequest = {},
 ): Promise<void> {
   const { key, name, owner, row } = found;
+  // An import is never dropped, not even under the name that a move gave it.
   if (found.exists || siblingsOf(row, "moved").length > 0) checkCreated(name, found.database);
   requireDisposable(found, erasesReplaced);
+
   for (const sibling of allSiblings(found)) await dropSibling(session, found, sibling);
   const names = unshared(roles, found);
   await endPrepared(session, found, names);
   if (found.exists) {
+    // Save the intent first. After a crash, the missing database would otherwise seem dropped by someone else.
     const mark = saveRecord(found, { ...record, deleting: true, instance: row.instance ?? undefined });
     const steps = [mark, ...names.map(disableLogin), ...closeDatabase(name, owner, row.limit)];
     await force(session, names, steps.join("; "));
@@ -235,6 +256,8 @@ async function dropRoles(
   // A database that was dropped by hand still has roles that can log in.
   if (!found?.exists && names.length > 0) await force(session, names, names.map(disableLogin).join("; "));
   if (await tryToDrop([endSessionsOf(names), ...names.map(dropRole), deleteRecord(key)])) return;
+
+  // Something holds a role. Its objects in `postgres` or `template1` can go, and then each role is tried on its own.
   if (found !== undefined) {
     for (const litter of await session.query<{ role: string; database: string }>(LITTER, [names])) {
       await visit(session, found, (inner) => inner.mutate(dropOwned(litter.role)), litter)
@@ -242,6 +265,7 @@ async function dropRoles(
     }
   }
   for (const name of names) {
+    // `isCreatedByOperator` matches generated names. Only a chosen name must be freed for another resource.
     if (await tryToDrop([dropRole(name)]) || isCreatedByOperator(name)) continue;
     await tryToDrop([disableAndRenameRole(name, loginName(randomUUID(), "old"))]);
   }

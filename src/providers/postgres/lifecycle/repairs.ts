@@ -1,5 +1,6 @@
 /**
- * Resolves what a read has reported. Each repair checks under the mutex that it is still needed.
+ * Repairs the problems that a read has reported, because a read itself never changes a database. The report may be
+ * outdated, so each repair checks under the mutex that it is still needed.
  *
  * @module
  */
@@ -28,17 +29,20 @@ export function finishCreate(
   return withRoles(server, id, call, async (session, found) => {
     if (!isUnfinished(found.database)) return;
     const record = found.record!;
+    // A copy gets its extensions from its source. Otherwise, the spec's current list wins over that of the first
+    // attempt.
     const pendingExtensions = isIncomplete(record) ? undefined : extensions ?? record.pendingExtensions;
     const progress = { ...found, record: { ...record, pendingExtensions } };
     await completeSteps(server, session, progress, () => server.get(call, session, id));
   });
 }
 
-/** Closes a database that every tenant can connect to. */
+/** Closes a database that someone has created again by hand. By default, PostgreSQL lets every tenant connect to it. */
 export function restrictAccess(server: Server, id: DatabaseId, call: Call): Promise<Database> {
   return withRoles(server, id, call, async (session, found) => {
     const { name, owner, record, row, database } = found;
     if (database.problem?.kind !== "Exposed") return;
+    // Saving the new OIDs hides that the database was created again, so the record notes that fact too.
     const save = saveRecord(found, {
       ...record!,
       transfers: withRecreation(found),
@@ -61,7 +65,9 @@ export function grant(server: Server, id: DatabaseId, call: Call): Promise<Datab
   return withRoles(server, id, call, async (session, found) => {
     if (!found.database.needsGrants) return;
     const [admitted, grants] = admitRoles(found, found.record!, found.row.connect_roles);
+    // `pg_dumpall` connects to replaced data too, and would fail without the grant.
     for (const { name, limit } of replacedOf(found)) {
+      // Nobody can connect to a database whose DROP was interrupted.
       if (limit === HALF_DROPPED) continue;
       const [, more] = admitRoles({ ...found, name }, found.record!, found.row.connect_roles);
       grants.push(...more);

@@ -96,6 +96,7 @@ export async function readGlobals(
   found: CatalogEntry,
   own: readonly OwnRole[],
 ): Promise<Globals> {
+  // The users' logins and groups move. Temporary logins, such as the dump's, do not.
   const logins = loginNames(found);
   const lasting = [...logins, ...groupsOf(found)];
   const names = own.map(({ name }) => name).filter((name) => lasting.includes(name));
@@ -106,10 +107,12 @@ export async function readGlobals(
   );
   const roles = limits.map(({ name, limit }): Role => {
     const n = logins.indexOf(name);
+    // Carry over only the membership that the user's access calls for, and only if the login still has it.
     const expected = n >= 0 ? groupOf(found, userAt(found.record!, n).access) : undefined;
     const group = own.find((role) => role.name === name)!.memberships.find((role) => role === expected);
     return { name, limit, group, chosen: found.row.usernames?.[n] === undefined ? undefined : n };
   });
+
   const roleSettings = [];
   for (const scope of names.flatMap((role) => [{ role }, { role, database: found.name }])) {
     roleSettings.push([scope, await settingsOf(session, scope)] as const);
@@ -148,7 +151,9 @@ export async function applyGlobals(
     if (group === undefined) return [];
     return group === owner ? actAsOwner(login, owner, name) : grantRole(group, login);
   });
-  // On this server, the name of an administrator's role could be that of a tenant's.
+
+  // Skip a grantee that this server lacks. Also skip a tenant's role that happens to have the name of an
+  // administrator's role on the old server, because that tenant would get access to this database.
   const known = await session.query<{ name: string }>(
     `SELECT rolname::text AS name FROM pg_roles r WHERE rolname = ANY($1) AND NOT ${IS_TENANTS_OWN("r.oid")}`,
     [globals.grants.map(({ role }) => role)],
@@ -158,6 +163,7 @@ export async function applyGlobals(
   const grants = globals.grants.filter(({ role }) => grantees.includes(role)).map((
     { role, privilege, grantable },
   ) => `GRANT ${privilege} ON ${database} TO ${identifier(role)}${grantable ? " WITH GRANT OPTION" : ""}`);
+
   await session.mutate([
     ...memberships,
     asRole(owner, [...grants, `ALTER ${database} CONNECTION LIMIT ${globals.limit}`].join("; ")),

@@ -1,8 +1,12 @@
 /**
  * Advises how to keep other logins out of a database while it moves, and how to let them in again.
  *
- * The advice changes nothing inside the database, so the grants on its tables move with it. It prefers taking away
- * access to this one database, because a tenant decides which logins are named, and those can serve others too.
+ * A move disables only the logins that the operator created. If a login such as `etl` can write to `orders` too, the
+ * move is refused (`writers.ts`), and the refusal has SQL for an administrator. The operator does not run that SQL.
+ *
+ * The SQL changes nothing inside the database, so the grants on its tables move with it. It revokes `CONNECT` or a
+ * membership where it can. `NOLOGIN` is the last resort, because it also keeps `etl` out of every other database, and a
+ * tenant can get any login named by granting it access.
  *
  * @module
  */
@@ -45,6 +49,11 @@ export interface LockoutAdvice {
  * Selects the {@linkcode Access} of the logins $2 to database $1, whose own roles are $3 and `connectRoles` $4.
  * For an import ($5), the right to pass access on counts only once it was used, because its logins leave for good.
  * $6 lists the roles as which the database's views and routines run.
+ *
+ * - `is_fixed`: the login's `CONNECT` can be passed on, is not from the owner, or comes through a role in
+ *   `connectRoles` or the operator's role.
+ * - `is_delegated`: the membership can be passed on, so other memberships may depend on it.
+ * - `set_option` exists from PostgreSQL 16 on, where each grantor's grant is revoked separately.
  */
 const ACCESS = `SELECT rolname::text AS login, coalesce(grantees, '{}') AS grantees,
   ${IS_CREATED("rolname")} AS "isTenant",
@@ -121,8 +130,9 @@ export async function lockoutAdvice(
 }
 
 /**
- * Returns what to do instead, if the SQL would disable another resource's login, or one that an import shares with another database.
- * `NOLOGIN` applies to the whole server, so a tenant could otherwise get a neighbor's login disabled by granting it access.
+ * Returns what to do instead, if the SQL would disable another resource's login, or a login that an import shares with
+ * another database. `NOLOGIN` applies to the whole server, so a tenant could otherwise get a neighbor's login disabled
+ * by granting it access.
  */
 function whyNoSql(all: readonly Access[], owner: string, isImport: boolean): string | undefined {
   const toDisable = all.filter(({ isRevocable }) => !isRevocable);
@@ -131,6 +141,7 @@ function whyNoSql(all: readonly Access[], owner: string, isImport: boolean): str
     return `As the main user, revoke the privileges of ${neighbor.login}, which is another resource's login.`;
   }
 
+  // An import's logins leave for good, so `NOLOGIN` would cut off the other database's applications for good too.
   const shared = toDisable.find(({ elsewhere }) => elsewhere !== null);
   if (!isImport || shared === undefined) return undefined;
   const fix = shared.servesCode
@@ -181,8 +192,8 @@ function advice(found: CatalogEntry, all: readonly Access[]): Required<LockoutAd
 }
 
 /**
- * Returns the `sql` that keeps these logins out, and the `grants` and `enables` that undo it. Those are separate because
- * after a move, the grants are needed on the new server, while the `disabled` logins are on the old one.
+ * Returns the `sql` that keeps these logins out, and the `grants` and `enables` that undo it. The two are separate
+ * because after a move, the grants are needed on the new server, while the `disabled` logins are on the old one.
  */
 function statementsFor(found: CatalogEntry, all: readonly Access[]) {
   const disabled = all.filter(({ isRevocable }) => !isRevocable).map(({ login }) => login);

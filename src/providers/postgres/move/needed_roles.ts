@@ -2,6 +2,9 @@
  * Stops a recovery, or the move of an import, before it loses the grants to an administrator's role that the new server
  * lacks. Also names the logins that lose their access.
  *
+ * Suppose that `orders` grants `SELECT` to `analyst`, a role that an administrator created on the old server. No dump
+ * contains that role. So the administrator must first create it on the new server, or a recovery must give it up.
+ *
  * @module
  */
 import { asciiSql } from "../../../util/pasted_sql.ts";
@@ -95,6 +98,7 @@ export async function requireRoles(
     return waivable.length < names.length ? `${advice} ${POLICY_RULE}` : advice;
   };
 
+  // A tenant's role with the same name must not get these grants.
   const taken = existing.filter(({ isTenants }) => isTenants).map(({ name }) => name);
   if (taken.length > 0) {
     throw cannotRestore(

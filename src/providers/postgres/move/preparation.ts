@@ -1,6 +1,9 @@
 /**
  * Collects what an administrator must do on both servers before an import moves, so that one refusal says it all.
  *
+ * On the old server, the logins from before the import must stop writing (`lockout.ts`). The new server must have the
+ * administrator's roles that hold grants (`needed_roles.ts`), and must not have the roles that the move creates.
+ *
  * @module
  */
 import { TRANSFER_LIMITS } from "../../../api/transfer_schema.ts";
@@ -33,12 +36,14 @@ export async function requirePrepared(step: Step, source: Blueprint): Promise<vo
   // The next refusal has what does not fit into this one.
   const needed = (await roleFixes(step, source)).slice(0, TRANSFER_LIMITS.fixes - 1);
   if (lockout === undefined && needed.length === 0) return;
+
   const describe = () => {
     const effects = [...new Set(needed.map(({ effect }) => effect))];
     const advice = askToRun(needed.map(({ sql }) => sql).join("; "), `on the new server, ${server}`);
     return [...lockout ? [lockout.message] : [], ...needed.length > 0 ? [...effects, advice] : []].join(" ");
   };
   while (needed.length > 0 && describe().length > MAX_REFUSAL) needed.pop();
+  // No SQL can keep the writers out, so the new server's fixes would not let the database move yet.
   if (lockout !== undefined && lockout.fix === undefined) throw cannotMove(lockout.message);
   const keepOut = lockout?.fix ? [{ ...lockout.fix, server: lockout.server }] : [];
   throw cannotMove(describe(), [...needed.map((fix) => ({ ...fix, server })), ...keepOut]);
@@ -49,6 +54,7 @@ async function roleFixes({ session }: Step, source: Blueprint) {
   const namesakes = await session.query<{ name: string; isUsed: boolean }>(NAMESAKES, [own, source.owner]);
   const grantees = administratorsRoles(source);
   const existing = await session.query<{ name: string; isTenants: boolean }>(EXISTING, [grantees]);
+  // Never advise dropping a role that is in use, and never give an administrator's grants to a tenant's role.
   const taken = namesakes.find(({ isUsed }) => isUsed) ?? existing.find(({ isTenants }) => isTenants);
   if (taken !== undefined) {
     throw cannotMove(
@@ -56,6 +62,7 @@ async function roleFixes({ session }: Step, source: Blueprint) {
         "Ask an administrator to free that name, or to provide a server without it.",
     );
   }
+
   const missing = grantees.filter((role) => !existing.some(({ name }) => name === role));
   // The move creates live roles with these names. One statement names them all, so that a late paste drops none:
   // PostgreSQL refuses to drop the role that owns the moved database.

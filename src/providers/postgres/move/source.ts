@@ -1,6 +1,13 @@
 /**
  * The source of a move, and the other steps on the old server. Its record alone says which of the two databases is live.
  *
+ * A move copies the data once, so a write after the dump has started would be lost. The record's `move.stage` says how
+ * far the move has come:
+ *
+ * 1. `accepted`: The applications keep running while the Job starts, so a pod that cannot start costs no downtime.
+ * 2. `stopped`: The users' logins are disabled, the writes so far are counted, and the Job dumps the database.
+ * 3. `switched`: The count has not changed, so the new database is the live one. `old_database.ts` goes on from here.
+ *
  * @module
  */
 import { printable } from "../../classify.ts";
@@ -107,15 +114,18 @@ async function describe(
 ): Promise<Blueprint> {
   if (!source.exists) throw cannotMove("The database is missing. See the resource's conditions.");
   await requireSwappable(session, source);
+  // `requireSwappable` accepts a database that lacks its data, which a restore cures, but a move does not.
   if (source.database.state !== "Available") {
     throw cannotMove(`The database is in state ${source.database.providerState}. Restore it first.`);
   }
   await refuseRenamed(session, source);
+
   const own = (await ownRoles(session, source.key)).map(({ name }) => name);
   const isImport = !isCreatedByOperator(source.key);
   const { lockout } = isImport && use === "check" ? await inspectWriters(session, source, own) : {};
   if (lockout === undefined) await requireQuiet(session, source, own);
   await requireNoExcess(session, source);
+
   const blueprint = withOwnerRole(await readBlueprint(session, source, "copy"));
   requireSameOwners(blueprint.limitedObjects, transfer, "live database");
   if (!isImport) return blueprint;
@@ -170,6 +180,7 @@ function startSignal({ request, attempt }: TransferRef): string {
   return literal(`writers stopped for attempt ${attempt} of ${request}`);
 }
 
+/** Begins an attempt. Saves the digest that {@linkcode stopWriters} compares, and creates the Job's login. */
 async function open(step: Step, transfer: TransferRef, login: TemporaryLogin): Promise<OpenedBlueprint> {
   await closeSource(step, transfer.owner);
   const source = await readUnchanged(step, transfer.owner);
@@ -180,6 +191,7 @@ async function open(step: Step, transfer: TransferRef, login: TemporaryLogin): P
     ...transferState,
     move: { ...move, digest: digestOf(blueprint) },
   });
+
   const expected = startSignal(transfer);
   return {
     ...blueprint,
@@ -227,23 +239,30 @@ async function stopWriters(step: Step, transfer: TransferRef, digest: string | n
   const source = await readUnchanged(step, transfer.owner);
   const transferState = requireOpen(source, transfer);
   const move = requireStage(transferState, transfer, "accepted", "stopped");
+  // The call is repeated. Counting again would hide a write that has happened since the first count.
   if (move.writes !== undefined) return;
+
   // The applications kept running while the pod started, and the target lacks what they changed outside the dump.
+  // A repeated call in the stage `stopped` has no digest, because the first call has compared it.
   const isCurrent = move.stage === "stopped" || move.digest === digest;
   if (!isCurrent) {
     const text = "The database's settings, users, grants or extensions changed while the Job was starting";
     throw new ProviderError("busy", text, { code: "SourceChanged" });
   }
+
   const { own, users, enabled } = await readLogins(session, source);
+  // Record which logins an abort must enable again. A repeated call finds them disabled, so the first list stays.
   const stopped: Move = { ...move, stage: "stopped", logins: move.logins ?? enabled };
   const stop = [
     saveTransferState(source, { ...transferState, move: stopped }),
     ...enabled.map((name) => allowLogin(name, false)),
   ];
   await force(session, users, stop.join("; "));
+
   // A client whose login was checked just before can appear a moment later.
   const endSessions = endTenantSessions("", users);
   await session.mutate(`${endSessions}; SELECT pg_sleep(0.05); ${endSessions}`);
+
   const writes = await requireQuiet(session, source, own, users);
   const reader = identifier(copyLoginName(source.key, transfer.owner));
   const save = saveTransferState(source, { ...transferState, move: { ...stopped, writes } });
@@ -261,11 +280,15 @@ export async function abort(
   if (outcome !== "open") return outcome;
   const transferState = requireOpen(source, transfer);
   const { move, last } = transferState;
+
+  // A move is retried only if it has not stopped the applications yet. Without its digest, this attempt can no longer
+  // stop them. A late abort must leave a later attempt's digest alone.
   if (mayRetry && move?.stage === "accepted") {
     const aborted = { ...transferState, move: { ...move, digest: undefined } };
     if (last.attempt <= transfer.attempt) await session.mutate(saveTransferState(source, aborted));
     return "open";
   }
+
   const restarts = await restartLogins(session, source, move?.logins ?? []);
   await session.mutate([saveRecord(source, withRequestEnded(source.record)), ...restarts].join("; "));
   return "aborted";
@@ -286,11 +309,14 @@ async function restartLogins(
 export async function switchOver(step: Step, transfer: TransferRef, address: string): Promise<void> {
   const { session } = step;
   const source = await readUnchanged(step, transfer.owner);
+  // The call is repeated, and the switch has happened.
   if (movedTo(source.database) === transfer.target) return;
   const transferState = requireOpen(source, transfer);
   const move = requireStage(transferState, transfer, "stopped");
   if (!source.exists) throw cannotMove("Someone dropped the database during the move.");
+
   await regainRoles(session, source);
+  // Each of the following checks finds a way in which a write could be missing from the new database.
   const { own, users, enabled } = await readLogins(session, source);
   if (enabled.length > 0) {
     throw cannotMove(`Someone enabled the login ${enabled[0]} during the move. Move again.`);
@@ -306,7 +332,8 @@ export async function switchOver(step: Step, transfer: TransferRef, address: str
         "Ask an administrator to stop whatever wrote to it, and move again.",
     );
   }
-  // Only the loss of its name keeps a superuser's application out.
+
+  // An import's application may connect as a superuser. Only renaming the database keeps a superuser out.
   const renaming = isCreatedByOperator(source.key)
     ? []
     : await prepareRename(session, source, siblingPrefix(source.key, "moved") + source.row.now.getTime());

@@ -1,6 +1,10 @@
 /**
  * Finds whoever could write to a database while it is copied, and notices if someone has.
  *
+ * A move disables only the database's own logins, and anyone else's write would stay behind in the old database.
+ * So the move looks for other logins that may write, and for sessions that could still commit. It also compares the
+ * server's count of changed rows before and after the dump, which catches most of a superuser's writes.
+ *
  * A server-wide privilege, such as a superuser's, counts only through a session. Otherwise, no database could move.
  *
  * @module
@@ -67,11 +71,13 @@ export async function inspectWriters(
   const spared = [...own, visitorName(key)];
   const members = await session.query<Writer>(MEMBERS, [[owner, groupOf(found, "ReadWrite")], own]);
   const guests = await session.query<{ name: string; writesAll: boolean }>(GUESTS, [name, spared]);
+
   return await visit(session, found, async (inner) => {
     const grantees = guests.length === 0 ? [] : await inner.query<{ login: string }>(GRANTEES, [
       guests.map((guest) => guest.name),
       row.connect_roles,
     ]);
+    // A login can write as a member of the database's roles, through a grant inside it, or with `pg_write_all_data`.
     const writers = new Set([
       ...members.map(({ login }) => login).filter((login) => !own.includes(login)),
       ...grantees.map(({ login }) => login),
@@ -80,6 +86,7 @@ export async function inspectWriters(
     if (writers.size > 0) {
       return { lockout: await lockoutAdvice(session, inner, found, [...writers].sort(), spared) };
     }
+
     if ((await inner.query("SELECT WHERE current_setting('track_counts')::boolean")).length === 0) {
       throw cannotMove(
         "The setting track_counts is off, so a write during the move would go unnoticed. " +

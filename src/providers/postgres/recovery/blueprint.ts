@@ -1,6 +1,9 @@
 /**
  * Describes the database that a recovery makes: the source's contents, with the resource's present owner and users.
  *
+ * A move reads its blueprint from the old database, but a recovery has lost that database. Its own backup includes a
+ * blueprint. For any other source, such as a copy, this file makes one up.
+ *
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
@@ -28,6 +31,7 @@ export function blueprintFor(step: Step, transfer: TransferRef, source: Descript
       `The data is from PostgreSQL ${source.major}, and needs a server with at least that version.`,
     );
   }
+
   const base = isOwnBackup(source, key) ? source : withNewRoles(step, plan, source);
   return {
     ...withOwnerRole(base),
@@ -41,19 +45,22 @@ export function blueprintFor(step: Step, transfer: TransferRef, source: Descript
   };
 }
 
+/** The name of a group follows from its database's key, so it shows which database a backup was taken of. */
 function isOwnBackup(source: Description, key: string): source is Blueprint {
   return source.backup === true && source.sharing.groups[0] === loginName(key, GROUPS.ReadWrite);
 }
 
-/** Another database knows nothing of the lost one's roles. They follow from the key and the spec. */
+/** Returns a blueprint for a source that lacks the lost database's roles. They follow from the key and the spec. */
 function withNewRoles(
   { id, server }: Step,
   { username, sizeGb, tags }: RecoveryPlan,
   source: Description,
 ): Blueprint {
   const key = keyOf(id);
+  // The main user of an import has a separate login, so `spec.username` does not name the import's owner role.
   const chosen = isCreatedByOperator(key) ? username : undefined;
   if (chosen !== undefined) checkUsername({ username: chosen }, server.parameters);
+  // The name of an import's owner role was lost with its server, so the import gets a generated name.
   const owner = chosen ?? (isCreatedByOperator(key) ? key : `edb_${shortChecksum(key)}_owner`);
   const roles = [
     { name: owner, limit: -1, chosen: chosen === undefined ? undefined : 0 },

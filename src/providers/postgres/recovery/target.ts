@@ -1,5 +1,6 @@
 /**
- * The target of a recovery from a backup or a copy. It is made like a move's, but its own record decides.
+ * The target of a recovery from a backup or a copy. It is made like a move's (`../move/new_database.ts`). But the old
+ * database is lost, so there is no switch, and the new database's record says whether the recovery has committed.
  * If the server still has the database from before a move, each step goes to `refill.ts` instead.
  *
  * @module
@@ -31,7 +32,7 @@ export function recoveryTarget(
         if (old) return await checkRefill(step, old, transfer, source);
         return await check(step, transfer, await withLostLogins(step, blueprint));
       }),
-    // There is no record to write yet. Once a request has committed, its database refuses every other.
+    // There is no record to write yet. Once a request has committed, its database has the name that any other needs.
     accept: (_, options) =>
       read(id, options, async (step) => {
         const last = (await step.readAny())?.record?.transfers?.last;
@@ -67,6 +68,7 @@ export function recoveryTarget(
     finish: () => Promise.resolve(),
     discard: (options) =>
       change(id, options, async (step) => {
+        // Only a refill has a staging database.
         const hasStaging = (await step.readAny())?.record?.transfers?.staging !== undefined;
         await (hasStaging ? discardStaging(step) : discard(step, transfer));
       }),
@@ -78,6 +80,7 @@ async function hasCommitted({ readAny }: Step, transfer: TransferRef): Promise<b
   return hasRecord(found) && outcomeOf(found.record, transfer) === "committed";
 }
 
+/** Makes a late commit of this attempt fail, whether the attempt is a refill or has made a new database. */
 async function preventCommit(step: Step, transfer: TransferRef): Promise<void> {
   const earlier = await step.readAny();
   if (hasRecord(earlier)) await preventReopening(step, earlier, transfer);

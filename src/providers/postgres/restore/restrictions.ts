@@ -1,6 +1,10 @@
 /**
  * Keeps older data from giving `ReadWrite` and `ReadOnly` users what the owner has since revoked from them.
  *
+ * Suppose that a copy is made on Monday, and the owner hides the table `salaries` from `ReadOnly` users on Tuesday.
+ * Restoring the copy would bring Monday's grant back. So what a group lacks in the live database is also revoked in
+ * the incoming database, before the swap.
+ *
  * @module
  */
 import type { CatalogEntry } from "../catalog/entry.ts";
@@ -40,21 +44,24 @@ export async function carryRestrictions(
     roles.includes(groupOf(live, access))
   );
   if (!live.exists || levels.length === 0) return [];
+
   const statements: string[] = [];
   await visit(session, live, async (inner) => {
     for (const access of levels) {
       const group = groupOf(live, access);
-      // A group has nothing if the database was created again.
+      // A group has no grants at all if the database was created again. The owner did not choose that restriction.
       if (!await hasGrants(inner, group)) continue;
       const rows = await inner.query<{ statement: string }>(RESTRICTIONS, [group, RIGHTS[access]]);
       for (const { statement } of rows) statements.push(statement);
-      // The users have lost their rights, and the statements above repeat that loss. With the older data's default
-      // privileges, the warning about it would end although they still cannot read.
+      // The users have lost their rights, as after DROP OWNED, and the statements above repeat that loss. The operator
+      // warns of it while the default privileges are missing, so the older data must not bring them back.
       if (rows.length > 0 && lacksDefaultPrivileges(live.row, group)) {
         statements.push(...revokeLater(live.owner, group));
       }
     }
   }).catch(ignoreTenantError); // A damaged database is a reason to restore.
+
+  // The incoming database may lack an object or its schema, so each statement may fail on its own.
   const literals = statements.map(literal);
   const body = `DECLARE statement text; BEGIN FOREACH statement IN ARRAY ARRAY[${literals}]::text[] LOOP
     BEGIN EXECUTE statement;

@@ -1,6 +1,9 @@
 /**
  * Gives the incoming database the live one's settings, including those of each role in it.
  *
+ * PostgreSQL ties settings to a database's OID, so after a swap of names they would stay with the replaced data.
+ * Some settings need an administrator. They do not stop the restore, and a notice gives their SQL beforehand.
+ *
  * @module
  */
 import { asciiSql, pinnedBlock } from "../../../util/pasted_sql.ts";
@@ -22,6 +25,7 @@ interface Change {
   readonly value: string | null;
 }
 
+/** The tenant chooses the number and the length of the settings, so both are bounded. */
 const MAX_CHANGES = 500;
 const MAX_LENGTH = 8_192;
 
@@ -87,16 +91,19 @@ export async function settingNotices(
     "Set it again afterward."
   );
   if (changes.length === 0) return tooLong;
+
   const blocks = changes.map((change, n) =>
     `BEGIN ${attempt(live, replaced ?? live.name, change)}; RAISE 'roll back';
     EXCEPTION WHEN raise_exception THEN NULL; WHEN ${REFUSED} THEN refused := refused || ${n}; END;`
   );
+  // A DO block returns nothing, so it leaves the numbers of the refused changes in a setting of the session.
   const body = `DECLARE refused int[] := '{}'; BEGIN ${blocks.join(" ")}
     PERFORM set_config('${RECORD_DATABASE}.refused', refused::text, false); END`;
   await session.mutate(`DO ${literal(body)}`);
   const [row] = await session.query<{ refused: number[] }>(
     `SELECT current_setting('${RECORD_DATABASE}.refused')::int[] AS refused`,
   );
+
   return row!.refused.map((n) => changes[n]!).map((change) =>
     `The operator may not carry over the setting ${printable(change.name)}. ` +
     askToRun(printable(asciiSql(advice(live, change)), 1_024), "after the restore")

@@ -95,8 +95,11 @@ function swapping({ read, change }: Steps, transfer: TransferRef): Omit<Target, 
       change(id, options, async (step) => {
         const live = await readLive(step, transfer);
         if (outcomeOf(live.record, transfer) === "committed") return;
+        // A commit that arrives after the request was canceled must not replace the data.
         requireOpen(live, transfer);
         await requireSwappable(step.session, live);
+        // A database whose DROP was interrupted still has the name that the incoming database needs. With another
+        // standing than `ours`, the database of that name may be someone else's.
         if (live.row.limit === HALF_DROPPED && live.standing === "ours") {
           await dropSibling(step.session, live, { name: live.name, limit: HALF_DROPPED });
         }
@@ -181,6 +184,7 @@ export async function tryStaging(
   try {
     return (await makeStaging(step, live, newSiblingName(live.row, "staging"), source)).notices;
   } finally {
+    // Keep the staging database that the record names, because an open request may be filling it.
     await dropStaging(step.session, await step.readRecord(), live.record.transfers?.staging?.name);
   }
 }
@@ -206,11 +210,13 @@ export async function prepareStaging(
 ) {
   const { server, session } = step;
   const name = newSiblingName(live.row, "staging");
+  // Without an `instance` in the record, no swap accepts the earlier attempt's database or the half-made new one.
   await session.mutate(saveTransferState(live, { ...transferState, staging: { name } }));
   await removeStaging(step, live);
   const { notices, ...plan } = await makeStaging(step, live, name, source);
   // The owner of a dropped import could not be checked until it had a database.
   if (!live.exists) await requireConfinedIfNew(session, { ...live, name });
+
   live = await step.readRecord();
   const instance = siblingsOf(live.row, "staging").find((each) => each.name === name)?.instance;
   const settings = settingsFor(source, live.owner).wanted;
@@ -238,7 +244,9 @@ async function abort(
     await session.mutate(saveRecord(live, withRequestEnded(live.record)));
     return "aborted";
   }
-  // The swap accepts only the staging database that the record names.
+
+  // The swap accepts only the staging database that the record names, so forgetting it stops this attempt.
+  // A late abort must leave a later attempt's database alone.
   const transferState = requireOpen(live, transfer);
   if (transferState.last.attempt <= transfer.attempt) {
     await session.mutate(saveTransferState(live, { ...transferState, staging: undefined }));
@@ -250,9 +258,11 @@ async function abort(
 export async function discardStaging(step: Step): Promise<void> {
   const live = await step.readRecord();
   const { transfers } = live.record;
+  // In turn: a restore can still commit, a move has not ended, or a recovery's refill can still commit.
   if (transfers?.last.outcome === "open" && transfers.staging !== undefined) return;
   if (transfers?.move !== undefined && transfers.move.stage !== "retired") return;
   if (transfers?.move?.reopening !== undefined) return;
+
   await regainRoles(step.session, live);
   await removeStaging(step, live);
   if (transfers?.staging === undefined) return;

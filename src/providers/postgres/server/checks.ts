@@ -55,6 +55,7 @@ export async function checkServer(
     const text = `The operator cannot read the server's identity. ${fix} Or set the option identity.`;
     throw new ProviderError("retryable", text, { code: "SetupProblem" });
   }
+
   const { major, minor } = versionOf(row.version);
   const problems = [
     row.lacks && `The operator's role lacks ${row.lacks}. ${askToRun(`ALTER ROLE ${row.role} ${row.lacks}`)}`,
@@ -90,6 +91,7 @@ function templateUseProblem(row: Row, template: string, wanted: Locale): string 
     const advice = askToRun(`ALTER DATABASE ${name} IS_TEMPLATE true`);
     return `The operator cannot use the template ${name}. The SQL gives its contents to every new tenant, and to any role with CREATEDB. ${advice}`;
   }
+  // Only a database that is made from template0 can have another encoding or locale than its template.
   const key = (["encoding", "locale", "collation"] as const).find((k) => (wanted[k] ?? row[k]) !== row[k]);
   if (key === undefined || template === "template0") return undefined;
   const [actualValue, wantedValue] = [row[key], wanted[key]];

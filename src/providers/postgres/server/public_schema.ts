@@ -55,6 +55,7 @@ export class PublicSchema {
         return undefined;
       }, database);
     } catch (error) {
+      // A temporary error is retried. A lasting refusal becomes advice, and the create waits for an administrator.
       const state = sqlState(error);
       if (state === undefined || !["rejected", "unauthorized"].includes(classifySqlState(state))) throw error;
       const refusal = hbaRefusal(error, "operator");

@@ -1,6 +1,9 @@
 /**
  * Reads the identity and the databases of one PostgreSQL server.
  *
+ * The server can change between two calls, as after a failover or a restore from a backup. So each query for databases
+ * also returns the server's identity and setup, which are checked before the rows are believed.
+ *
  * @module
  */
 import { connect } from "node:net";
@@ -153,6 +156,7 @@ export class Server extends SqlServer<ServerInfo> {
       if (gone || !(error instanceof ProviderError || isStatementError(error))) {
         this.#hasRecordDatabase = false;
       }
+      // The record database has vanished since the last call. This call has changed nothing, so it can start again.
       if (gone && known && !call.sent) return await this.run(call, work, create);
       throw error;
     }
@@ -170,12 +174,14 @@ export class Server extends SqlServer<ServerInfo> {
       throw untrusted(recordDatabaseProblem(row) ?? "Another replica is preparing the server.");
     }
     if (!usable) return false;
+
     this.pool.useStore(row.store!);
     this.#hasRecordDatabase = await this.pool.run(
       call,
       async (session) => {
         const exists = await hasTable(session, row.store_owner!, create);
-        // Otherwise, a backup of the first database would fail until the next probe. Like the steps above, this is idempotent.
+        // Grant the `connectRoles` at once, or an administrator's `pg_dumpall` would fail on the new record database
+        // until the next probe. This is idempotent, so it needs no leadership check.
         if (create && row.connect_roles.length > 0 && await session.tryMutex(row.store!)) {
           await session.query((await this.#recordDatabaseGrants(session)).statements.join("; "));
         }
@@ -308,8 +314,10 @@ export class Server extends SqlServer<ServerInfo> {
         values,
         this.#prepares,
       );
+    // A lock, a purge or a delete needs no size, and measuring scans all of the database's files.
     const [row] = await (call.verb === "delete" ? ask(false) : this.#sizes.rows(ask));
     const info = this.#trusted(call, row);
+    // Another server has taken over the address. The database may still exist, so it must not be reported as absent.
     if (info.identity !== identity) {
       throw new ProviderError(
         "retryable",
@@ -317,6 +325,7 @@ export class Server extends SqlServer<ServerInfo> {
         { code: "ServerChanged" },
       );
     }
+
     const found = this.#found(row, identity);
     const unsized = found !== undefined && found.record === undefined && found.row.size === null;
     if (!unsized || !this.#sizes.paused) return found;
@@ -364,6 +373,7 @@ export class Server extends SqlServer<ServerInfo> {
 
   #update(call: Call, row: ServerInfoRow | undefined): ServerInfo {
     if (row === undefined) throw new Error("the server returned no rows");
+    // The operator's timeouts and mutexes do not work through a pooler. See `IS_DIRECT`.
     if (!row.direct) {
       throw new ProviderError(
         "retryable",
@@ -390,6 +400,7 @@ export class Server extends SqlServer<ServerInfo> {
         ...row.unpinned_roles?.map(unpinnedWarning) ?? [],
         ...omittedWarnings(this.#omittedRoles, this.parameters.connectRoles),
         ...this.#findings?.warnings ?? [],
+        // With a `clientEndpoint`, `clientTls` describes the proxy, and the check has tested only the server.
         ...this.#plaintext.refused === false && this.address.clientEndpoint === undefined &&
             requiresTls(this.clientTls.sslmode)
           ? [ACCEPTS_PLAINTEXT]

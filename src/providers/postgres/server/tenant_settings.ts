@@ -2,6 +2,8 @@
  * Carries settings that a tenant made with `ALTER ROLE … SET` or `ALTER DATABASE … SET` over to another role or
  * database. They are applied with only the tenant's rights, and never choose a role or load a library.
  *
+ * For example, a rotation switches to a user's second login, which would otherwise lack the user's `search_path`.
+ *
  * @module
  */
 import type { Session } from "../session.ts";

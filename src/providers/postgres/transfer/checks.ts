@@ -1,6 +1,9 @@
 /**
  * Finds what prevents a restore, and what it would change besides the data.
  *
+ * A restore gives the live database's name to another database (`../restore/swap.ts`). Whatever is tied to the live
+ * database, such as a replication slot or a recent grant, stays with the replaced data. A move shares some checks.
+ *
  * @module
  */
 import { MAX_ADVICE, TAG } from "../../../api/constants.ts";
@@ -61,7 +64,7 @@ async function replicationProblems(session: Session, { name }: CatalogEntry): Pr
   );
 }
 
-/** Returns why a database could not be restored from a copy. */
+/** Warns, while a copy is made, of what would later keep that copy from being restored into its source. */
 export async function restoreWarnings(
   step: Step,
   found: CatalogEntry,
@@ -78,6 +81,7 @@ export async function restoreWarnings(
 
 /** Throws `rejected` unless the database is in service, or would be if it had its data. */
 export function requireInService({ database, record, row, conflict, owner }: CatalogEntry): void {
+  // A restore also cures a database that a failed copy never filled, or that someone has dropped.
   const isIncomplete = database.providerState === "Copying" && record?.ready && !record.unchecked;
   const isDropped = database.providerState === DROPPED || database.problem?.kind === "DataLost";
   const lacksOnlyData = (isDropped || isIncomplete) && conflict === undefined &&
@@ -87,6 +91,7 @@ export function requireInService({ database, record, row, conflict, owner }: Cat
       conflict ?? `The database is in state ${database.providerState}. Resolve that first.`,
     );
   }
+
   if (!row.has_role) {
     throw cannotRestore(
       `The owner role ${identifier(owner)} was dropped too. Create a new resource from the copy.`,
@@ -98,6 +103,7 @@ export function requireInService({ database, record, row, conflict, owner }: Cat
 export async function requireSwappable(session: Session, found: CatalogEntry): Promise<void> {
   requireInService(found);
   await regainRoles(session, found);
+  // The check needs a database. For a dropped import, `prepareStaging` runs it on the staging database.
   if (found.exists) await requireConfinedIfNew(session, found);
   const [problem] = await replicationProblems(session, found);
   if (problem !== undefined) throw cannotRestore(problem);
@@ -113,7 +119,7 @@ export async function checkSessions(session: Session, found: CatalogEntry): Prom
 /** Throws `rejected` if the source must not or cannot be loaded beside the database. */
 export function requireLoadable(found: CatalogEntry, source: Description): void {
   const noun = nounOf(source);
-  // The source's code runs as the live database's owner.
+  // A load runs the source's code as the live database's owner, so another tenant's code could reach the live data.
   if (source.namespace !== found.database.tags[TAG.namespace]) {
     throw cannotRestore(`The ${noun} belongs to another namespace. Choose a ${noun} in this one.`);
   }
@@ -134,6 +140,7 @@ function nounOf({ backup }: Description): string {
 export function requireFillable(found: CatalogEntry, source: Description): void {
   requireLoadable(found, source);
   const replaced = replacedOf(found);
+  // The restore of a dropped database replaces nothing, so it needs no room.
   if (!found.exists || replaced.length < MAX_REPLACED) return;
   // Any of them can hold the only copy of some rows, so a person must choose.
   const choices = replaced.map(describeReplaced).join(", ");
@@ -200,12 +207,15 @@ export async function lossNotices(
     ignoreTenantError(error); // A damaged database is a reason to restore.
     return [`The live database cannot be compared with the ${nounOf(source)}: ${messageOf(error)}.`];
   }
+
   const { grants, groups, publications } = live.sharing;
   const lacks = (all: readonly { name: string }[], name: string) => !all.some((each) => each.name === name);
+  // The users' groups get the grants of the source's groups, or else their usual privileges from the swap.
   const kept = [...groups, ...source.sharing.grants.map(({ role }) => role)];
   const lost = {
     "grants to": grants.map(({ role }) => role).filter((role) => !kept.includes(role)),
     "extensions": live.extensions.filter((name) => lacks(source.contents.extensions, name)),
+    // A publication of `all` tables gets its own notice below.
     "publications": publications.filter(({ name, all }) => !all && lacks(source.sharing.publications, name))
       .map(({ name }) => name),
     "rows that were added to the tables of the extensions": live.contents.extensions
@@ -215,6 +225,8 @@ export async function lossNotices(
       .map(({ name }) => name),
     "administrator's": live.administered.map(({ name }) => name),
   };
+
+  // With no grants and policies, this reports only the publications that need a superuser.
   const { notices } = await planSharing(session, found, { ...live.sharing, grants: [], policies: [] }, true);
   const lacking = Object.entries(lost).filter(([, names]) => names.length > 0)
     .map(([kind, names]) => `The restored database will lack the ${kind} ${listed(names)}.`);

@@ -16,6 +16,8 @@ export function completed({ database: { id } }: CatalogEntry, record: DatabaseRe
     ...record,
     copy: undefined,
     server: serverOf(id),
+    // A database whose `original` tag has another ID counts as a clone. A move can inherit the old database's ID in
+    // that tag, and a recovery has a placeholder (`../recovery/blueprint.ts`).
     tags: copy.move.isRecovery || tags[TAG.original] === copy.move.from
       ? { ...tags, [TAG.original]: id }
       : tags,

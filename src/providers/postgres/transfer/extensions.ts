@@ -23,11 +23,12 @@ export function extensionProblem({ server }: Step, source: Contents, target: Con
   if (missing.length === 0) return undefined;
   const misplaced = missing.filter(({ name }) => target.extensions.some((each) => each.name === name));
   if (misplaced.length > 0) {
-    // Other databases' backups may need the template as it is.
+    // Do not advise changing the template, because other databases' backups may need it as it is.
     const wanted = listed(misplaced.map(({ name, schema }) => `${name} in schema ${schema}`));
     return `The data needs ${wanted}, and the class's template has that in another schema. ` +
       USE_MATCHING_TEMPLATE;
   }
+
   const names = listed(missing.map(({ name }) => name));
   const { template = "template0" } = server.parameters;
   const isNew = template === "template0";
@@ -62,12 +63,14 @@ export async function knownExtensionProblem(
   { contents, locale }: Description,
 ): Promise<string | undefined> {
   const { template = "template0" } = step.server.parameters;
+  // What a database from `template0` would have.
   const plain = {
     ...contents,
     extensions: contents.extensions.filter(({ name }) => name === "plpgsql"),
     schemas: contents.schemas.filter(({ name }) => ["public", "pg_catalog"].includes(name)),
   };
   const problem = extensionProblem(step, contents, plain);
+  // If the class has a template, it may supply the missing extensions. Only its locale can be checked from here.
   if (problem === undefined || template === "template0") return problem;
   return await templateLocaleProblem(step, template, locale);
 }

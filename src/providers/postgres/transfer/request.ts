@@ -1,5 +1,9 @@
 /**
- * Keeps the one request for a restore or a move that a database's record holds. This makes each work at most once.
+ * Makes a request for a restore or a move work at most once.
+ *
+ * A request is an annotation, which can come back from Git or a cluster backup. Repeating Monday's restore on Friday
+ * would replace a week of writes. So a request names the record's generation, and accepting the request raises it.
+ * The record also keeps the last request with its attempt and outcome, so that a late or repeated call does no harm.
  *
  * @module
  */
@@ -58,6 +62,7 @@ export function saveTransferState(found: Recorded, transfers: TransferState): st
 export async function accept(step: Step, transfer: TransferRef, generation: number) {
   const found = await readOwned(step, transfer.owner);
   const { transfers } = found.record;
+  // The call is repeated, as after a crash. The first call has already raised the generation.
   if (transfers?.last.request === transfer.request) return transfers.last;
   if (generationOf(found.record) !== generation) {
     throw cannotRestore(
@@ -65,8 +70,10 @@ export async function accept(step: Step, transfer: TransferRef, generation: numb
     );
   }
   requireInService(found);
+
   const last = { request: transfer.request, outcome: "open", attempt: 0 } as const;
   const move = transfer.kind === "Move" ? { to: transfer.target, stage: "accepted" } as const : undefined;
+  // The request may still be canceled, so remember which generation last changed the data.
   const earlierCommit = committedGeneration(transfers);
   await step.session.mutate(
     saveTransferState(found, {

@@ -53,7 +53,9 @@ export function databaseSource(
 ): Source<Description, OpenedDatabase> {
   const inspect = async ({ session, read }: Step) => {
     const entry = await read();
+    // `source.replaced` names a restore point. Without it, the source is the live database.
     const found = source.replaced === undefined ? entry : leftBehind(entry, source.replaced);
+    // Left-behind data is never `Available`. `leftBehind` has checked it instead.
     requireState(found, source.owner, source.replaced !== undefined || found.database.state === "Available");
     await regainRoles(session, found);
     await requireConfined(session, found);
@@ -70,6 +72,7 @@ export function databaseSource(
       }),
     open: (login, options) =>
       change(source.id, options, async (step) => {
+        // An earlier attempt may have left its login.
         await closeSource(step, owner);
         const { found, description } = await inspect(step);
         const { contents, forcing } = description;
@@ -103,6 +106,7 @@ function connectTo({ key, name, owner, database }: CatalogEntry, holder: string)
 /** Drops the login with which the resource with the UID `holder` reads the database. */
 export async function closeSource({ id, session, readAny }: Step, holder: string): Promise<void> {
   const [found, login] = [await readAny(), copyLoginName(keyOf(id), holder)];
+  // The grant from `connectTo` would keep the login from being dropped. It can be on any of these databases.
   if (found !== undefined && isLeftBehind(found.database) && await roleExists(session, login)) {
     for (const { name } of [...found.exists ? [found] : [], ...allSiblings(found)]) {
       await session.mutate(revokeAccess(name, found.owner, [login]));
@@ -121,15 +125,18 @@ export async function describeSource(
   const own = await ownRoles(session, found.key);
   const roles = [found.owner, ...own.map(({ name }) => name)];
   const isBackup = purpose === "backup";
+  // A backup's login also gets the rights of the users that own objects, so its inspection needs the same rights.
   const inspected = await visit(session, found, async (inner) => {
     const { notices, loadNotices } = await checkSource(inner, roles, noun);
     const privileged = await privilegedObjects(inner);
+    // A backup is still of use, because an administrator can load it by hand.
     if (privileged.length > 0 && !isBackup) {
       const objectNames = listed(privileged);
       throw cannotCopy(
         `Only an administrator can create ${objectNames}. Drop that, or ask an administrator to copy the database.`,
       );
     }
+
     const { forcing, notices: reminders } = await checkRowSecurity(session, inner, found, purpose);
     const limitedObjects = await readLimitedObjects(inner);
     return {
@@ -149,6 +156,7 @@ export async function describeSource(
       types: await readOwnTypes(inner),
     };
   }, { others: isBackup ? usersWithObjects(found, own) : [] });
+
   const namespace = found.database.tags[TAG.namespace];
   const settings = await readSettings(session, found);
   const users = grantedUsers(found.record!);

@@ -1,5 +1,8 @@
 /**
- * Makes and removes the database that a restore or a trial fills.
+ * Makes and removes the database that a restore or a trial fills. A move and a recovery make their targets here too.
+ *
+ * The load has only the owner's rights, so an extension that needs a superuser must already be in the empty database
+ * (`extensions.ts`). The operator cannot look into a template, so it creates a database and inspects the result.
  *
  * @module
  */
@@ -32,6 +35,7 @@ import { closeSibling } from "../users/sibling_access.ts";
 
 const OBJECT_IN_USE = "55006";
 
+/** Returns a row if everyone can create objects in the schema `public`, and the owner cannot revoke that. */
 const OPEN_SCHEMA =
   "SELECT FROM pg_namespace WHERE nspname = 'public' AND has_schema_privilege('public', oid, 'CREATE') " +
   "AND NOT pg_has_role(nspowner, 'USAGE')";
@@ -43,9 +47,10 @@ export async function dropStaging(session: Session, found: CatalogEntry, kept?: 
   }
 }
 
-/** Drops the staging database and its login. The login has not touched the live database, so the owner is spared. */
+/** Drops the staging database and its login. */
 export async function removeStaging({ session }: Step, found: CatalogEntry): Promise<void> {
   await dropStaging(session, found);
+  // With `copy` set, `dropLogin` would also end the owner's access. This login never touched the live database.
   const live = { ...found, database: { ...found.database, copy: undefined } };
   await dropLogin(session, live, copyLoginName(found.key, FILLER));
 }
@@ -64,12 +69,15 @@ export async function makeStaging(
 ): Promise<Omit<CopyPlan, "source" | "target"> & Differences> {
   const { server, session } = step;
   server.requireWritable();
+
   const { sharing, notices: unshared } = await planSharing(session, found, source.sharing, true);
   const isMove = moved !== undefined && !found.database.copy?.move?.isRecovery;
+  // If the live database was dropped, a backup supplies the locale. For a copy, `createEmpty` takes the record's.
   const locale = moved ?? await readLocale(session, found.name) ?? (source.backup && source.locale);
   const staging = await createFitting(step, found, name, source.contents, locale);
   const problem = extensionProblem(step, source.contents, staging);
   if (problem !== undefined) throw cannotRestore(problem);
+
   const { skip, notices: different } = compare(
     source.contents,
     staging,
@@ -79,6 +87,7 @@ export async function makeStaging(
   const notices = [...source.loadNotices, ...different, ...unshared];
   const zoneNotice = timeZoneNotice(source.settings, staging.timeZone);
   if (zoneNotice !== undefined) notices.push(zoneNotice);
+  // An open schema matters to `ReadWrite` and `ReadOnly` users, which are not meant to create objects.
   if (staging.isOpen && found.record!.users?.some(({ access }) => access !== "Owner")) {
     const fix = "GRANT ALL ON SCHEMA public TO pg_database_owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC";
     notices.push(
@@ -86,6 +95,7 @@ export async function makeStaging(
         askToRun(fix, `in the database, after the ${isMove ? "move" : "restore"}`),
     );
   }
+
   const encoding = encodingFor(source, staging);
   const { owner } = found;
   const searchPath = searchPathFor(source, owner);
@@ -104,16 +114,23 @@ async function createFitting(
   const { server: { parameters: { template = "template0" } }, session } = step;
   const plain = await createEmpty(step, found, name, source, locale);
   if (template === "template0" || !wantsTemplate(source, plain)) return plain;
+
+  // An optional extension, such as pg_stat_statements, is left out if the template turns out not to fit.
   const isRequired = missingExtensions(source, plain).length > 0;
   const mismatch = await templateLocaleProblem(step, template, (await readLocale(session, name))!);
   if (mismatch !== undefined && !isRequired) return plain;
+  // Without a `locale` to keep, `createEmpty` takes from the template whatever the record leaves open, which may fit.
   if (mismatch !== undefined && locale !== undefined) throw cannotRestore(mismatch);
+
   await dropSibling(session, found, { name, limit: -1 });
+  // PostgreSQL cannot copy a template that has a session.
   await session.mutate(endTenantSessions(template, []));
   const seeded = await createEmpty(step, found, name, source, locale, template).catch(
     refuseIfInUse(template),
   );
   if (seeded.empty) return seeded;
+
+  // The template holds more than extensions, and its objects could collide with the source's.
   if (isRequired) {
     const describe = (inner: Session) => describeTemplateObjects(inner, template);
     const cause = await visit(session, found, describe, { database: name, isSibling: true });
@@ -153,6 +170,7 @@ async function createEmpty(
     );
     await session.mutate([createDatabase(name, owner, major, template), ...options].join(" "));
   }
+
   await session.mutate(closeSibling(found, name));
   const inspect = (inner: Session) => server.template.inspect(inner, template);
   const blocker = await server.publicSchema.open(session, name, owner, template, inspect);

@@ -1,6 +1,9 @@
 /**
  * Creates the logins with which a transfer's program reads its source and fills its target.
  *
+ * The program can run a tenant's code, so it never gets the operator's own login. Each temporary login is a member of
+ * one database's owner role, and its password expires.
+ *
  * @module
  */
 import { randomUUID } from "node:crypto";
@@ -34,11 +37,13 @@ export async function admit(
   if (!isUsablePassword(password)) throw cannotCopy(UNUSABLE_PASSWORD);
   const user = copyLoginName(key, holder);
   const needsBypass = forcing === "forced";
-  // A tenant can keep an earlier login from being dropped. A function that it owns would run with its attributes.
+  // A tenant can keep an earlier attempt's login from being dropped. A function that this login owns would run with
+  // its BYPASSRLS. So if the login has or needs that attribute, rename it and create a new role.
   const mustBeNew = needsBypass || (await bypassingRoles(session, [user])).length > 0;
   if (mustBeNew && await roleExists(session, user)) {
     await force(session, [user], disableAndRenameRole(user, copyLoginName(key, randomUUID())));
   }
+
   const { major } = versionOf(row.version);
   const until = new Date(row.now.getTime() + seconds * 1_000).toISOString();
   const create = admitVisitor(user, [owner], major, await scramVerifier(password), until);

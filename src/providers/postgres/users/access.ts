@@ -1,6 +1,9 @@
 /**
  * Ends tenants' access to a database when it is locked or changes hands, whatever they granted or hold open.
  *
+ * Disabling the logins is not enough. Open sessions stay, and the tenant may have granted the database or its role to
+ * the login of another resource. It can also keep a transaction open that blocks the operator's statements.
+ *
  * @module
  */
 import { printable } from "../../classify.ts";
@@ -40,6 +43,7 @@ export async function force(session: Session, roles: readonly string[], text: st
           other.mutate(endBlockers(own!.pid)),
           session.mutate(`${rejoin(roles)}; ${endSessionsOf(roles)}; ${text}`),
         ];
+        // Let both statements end before an error releases their connections.
         await Promise.allSettled(sent);
         await Promise.all(sent);
       });
@@ -67,11 +71,13 @@ export async function endPrepared(
     true,
   );
   for (const { gid, role, key, database } of prepared) {
+    // The rollback needs a connection to the database as the transaction's role, which the tenant may have shut out.
     if (database === name) {
       // If the transaction itself blocks this step, the database may still accept the connection.
       await session.mutate(`${reopenDatabase(name, owner, row.limit)}; ${grantConnect(owner, name, role)}`)
         .catch((error: unknown) => isContended(error) || Promise.reject(error));
     }
+    // Another tenant's transaction needs that tenant's visitor. See `visit`.
     const target = { database, role, key: roles.includes(role) ? found.key : key };
     // If the transaction stays and is in the way, the statement that it blocks reports that.
     await visit(session, found, (inner) => inner.mutateAs(role, rollBackPrepared(gid)), target)
@@ -135,6 +141,8 @@ export async function endAccess(
       await force(session, roles, statements.join("; "));
     });
   await send([...first, ...roles.map(disableLogin)]);
+
+  // A session that has run SET ROLE keeps the role after the membership is revoked. So remember the former members.
   const former = new Set<string>();
   // A session can grant more until it ends, so repeat until nothing is left.
   for (let round = 0;; round++) {
@@ -144,9 +152,11 @@ export async function endAccess(
     const grantees = access!.grantees.filter((role) => role === null || !kept.includes(role));
     const sessions = access!.sessions.filter((role) => !kept.includes(role));
     const left = [...grantees, ...memberships.flat().filter((role) => !own.includes(role)), ...sessions];
+    // The first round always runs, because it also undoes the tenant's settings and ends hidden sessions.
     if (round === ATTEMPTS || (round > 0 && left.length === 0)) {
       return [...new Set(left)].map((role) => printable(role ?? "PUBLIC"));
     }
+
     for (const member of members) former.add(member);
     await send([
       ...memberships.map(([role, member]) => revokeRole(role, member)),

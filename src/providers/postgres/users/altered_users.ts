@@ -1,6 +1,8 @@
 /**
- * Handles the operator's roles that someone else has altered. Tools that declare roles, for example, revoke every
- * membership that they do not list. Such a role can still log in, so it must never pass for one that is gone.
+ * Handles the operator's roles that someone else has altered. For example, a tool that declares roles has revoked the
+ * operator's membership, or an administrator has renamed a login. The role then seems gone, so a lock would skip it and
+ * report success, while its password still works. The operator repairs what it may, and otherwise fails with the SQL
+ * for an administrator. A *mark* is the comment on a role with a chosen name: see `../usernames.ts`.
  *
  * @module
  */
@@ -54,8 +56,10 @@ function createdRoles(session: Session, found: CatalogEntry): Promise<CreatedRol
   const nameOf = (n: number) => usernameOf(row, n);
   const users = record?.users ?? [];
   const recorded = [
+    // An import's owner role is not the operator's, so only an administrator may grant it.
     ...(isCreatedByOperator(key) ? [found.owner] : []),
     ...(record === undefined ? [] : enabledIn(record).map(nameOf)),
+    // Logins 0 and 1 are the main user's. Without a record, any of the other slots may have been used.
     ...allLogins(record === undefined ? SLOTS : users.length).filter((n) => n > 1).map(nameOf),
     ...users.filter(({ access }) => access !== "Owner").map(({ access }) => groupOf(found, access)),
   ];
@@ -73,6 +77,7 @@ export async function regainRoles(session: Session, found: CatalogEntry): Promis
   if (refused.length === 0) {
     return await session.mutate(lost.map(({ name }) => joinRole(name, major)).join("; "));
   }
+
   requireUnprivileged(refused); // The GRANT must not let the operator act as a superuser.
   const roles = refused.slice(0, ROLES_PER_FIX).map(({ name }) => identifier(name)).join(", ");
   const options = major >= 16 ? "ADMIN TRUE, INHERIT FALSE, SET TRUE" : "ADMIN OPTION";
@@ -125,6 +130,7 @@ export async function refuseRenamed(
     const values = [usernameOf(row, n), groupOf(found, access), access === "Owner", chosenName];
     const [role] = await session.query<{ name: string }>(RENAMED, values, true);
     if (role === undefined) continue;
+    // The role has the spec's username, so it may only have lost its comment, as after a dump without comments.
     if (role.name === chosenName) {
       const cause = `Role ${identifier(role.name)} lacks the comment that marks it as the operator's.`;
       throw altered(

@@ -1,6 +1,7 @@
 /**
- * Checks a database that was created without the operator. Its logins act as its owner role, so the operator must
- * be able to grant that role, and the role must have no privileges elsewhere.
+ * Checks the owner role of an imported database. The Secret's login acts as that role, so the operator must be able to
+ * grant it. If the role is a superuser or has a second database, the tenant would get those privileges too. A database
+ * that the operator created needs no check, because its owner role was made for it alone.
  *
  * @module
  */

@@ -74,7 +74,10 @@ export async function hasGrants(inner: Session, role: string): Promise<boolean> 
   return (await inner.query(query, [role])).length > 0;
 }
 
-/** Something that a login can do beyond its access level. */
+/**
+ * Something that a login can do beyond its access level. For example, a grant of INSERT to `PUBLIC` lets a `ReadOnly`
+ * user write. Such a login gets no new password until the grant is revoked.
+ */
 interface Excess {
   readonly what: string;
   /** What precedes GRANT or REVOKE. */
@@ -138,8 +141,12 @@ export async function excessProblem(
   const [excess] = await findExcess(inner, login, access);
   if (excess === undefined) return undefined;
   const { what, prefix, rights, revocable, shared, database } = excess;
+
   const revoke = `${prefix}REVOKE ${rights} FROM PUBLIC, ${identifier(group)}, ${identifier(login)} CASCADE`;
+  // The owner role may have the privilege only through `PUBLIC`, and would lose it too.
   const keep = shared ? `${prefix}GRANT ${rights} TO ${identifier(owner)}; ` : "";
+  // The tenant revokes what its owner role can. An administrator gets SQL only for the schema `public`, in which every
+  // role can create objects by default before PostgreSQL 15.
   let fix = `Ask an administrator to follow ${REPAIR_GUIDE}#a-user-has-too-many-privileges.`;
   if (revocable) fix = `Connect as the main user to run: ${asciiSql(revoke)};`;
   else if (rights === "CREATE ON SCHEMA public") {

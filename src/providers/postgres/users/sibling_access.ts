@@ -1,6 +1,7 @@
 /**
- * Keeps tenants out of staging and replaced databases. Those share the live database's roles, so nothing here changes
- * a role or ends sessions by their role.
+ * Keeps tenants out of staging and replaced databases. These siblings share the live database's roles, so the
+ * application's password would open them too. Disabling a role or ending its sessions would also hit the live database,
+ * so only the grants on the sibling and the sessions in it are touched.
  *
  * @module
  */
@@ -23,6 +24,7 @@ export function closeSibling({ owner, row }: CatalogEntry, name: string): string
     `DO ${literal(revoke)}`,
     `GRANT CREATE, TEMPORARY ON ${database} TO CURRENT_USER`,
     `GRANT CONNECT ON ${database} TO ${[row.operator, ...row.connect_roles].map(identifier)}`,
+    // Undo the settings with which a tenant can make `pg_dumpall` skip the database or fail on it.
     `ALTER ${database} ALLOW_CONNECTIONS true IS_TEMPLATE false CONNECTION LIMIT -1`,
     `ALTER ${database} RESET local_preload_libraries`,
   ];

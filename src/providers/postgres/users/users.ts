@@ -162,22 +162,28 @@ export async function prepareLogin(
   const { key, name, owner, row } = found;
   const { access } = login;
   await requireConfinedIfNew(session, found);
+
   const record = await withLogin(before, login, (slot) => dropSlot(session, found, slot));
   const n = numberOf(record, login)!;
+  // A new user has taken a slot. The slot's earlier roles were dropped, so their chosen names no longer apply.
   if (record.users !== before.users) found = withNames(found, { [n]: undefined, [otherLogin(n)]: undefined });
   await refuseRenamed(session, found, [n], username); // A new role would hide the renamed one.
+  // A chosen name applies only to a role that is about to be created. An existing login keeps its name.
   const isNamed = username !== undefined && !await roleExists(session, usernameOf(found.row, n));
   const chosen = isNamed ? { user: login.user, username } : undefined;
   if (chosen !== undefined) {
     const released = await releaseName(session, found, record, chosen, parameters);
     found = withNames(released, { [n]: username });
   }
+
   const user = usernameOf(found.row, n);
   const admit = [setPassword(user, verifier), ...limitConnections(user, limitOf(record, n))];
+  // The owner role exists and has all rights. Without `logins`, no other login ever existed to create objects.
   if (user === owner) {
     if (record.logins !== undefined) await reclaim(session, found);
     return [{ ...record, verifier }, admit];
   }
+
   const group = groupOf(found, access);
   const roles = await ownRoles(session, key);
   // Refuse a role with unexpected memberships, which would give it access to other data. Such a role may be
@@ -191,6 +197,8 @@ export async function prepareLogin(
       `the role "${foreign[1]}" is a member of the role "${printable(foreign[0])}". Revoke that membership`,
     );
   }
+
+  // New roles start disabled. Only `admit` lets the login in, after its rights were granted and checked.
   await session.mutate([
     ...[user, group].filter((each) => each !== owner && !roles.some((role) => role.name === each))
       .flatMap((each) => [createRole(each, versionOf(row.version).major), disableLogin(each)]),
@@ -204,7 +212,9 @@ export async function prepareLogin(
     ...(record.users === before.users ? [] : [saveRecord(found, { ...record, logins: before.logins })]),
   ].join("; ")).catch(ifNameTaken(chosen));
   await reclaim(session, found);
+
   const admitted = withVerifier(record, n, verifier);
+  // Without additional users, every login acts as the owner role, and needs no grants.
   if (record.users === undefined) return [admitted, admit];
   await grantRights(session, found, record, n, !grantedUsers(before).includes(labelOf(login)));
   const granted = [...grantedUsers(before).filter((each) => each !== labelOf(login)), labelOf(login)];
@@ -255,6 +265,7 @@ async function grantRights(
   const existing = await ownRoles(session, key);
   const others = ownerLogins(found, existing).map((role) => role.name);
   const grants = creatorGrants(found, record, existing);
+  // An import's earlier logins may depend on a grant to `PUBLIC`, so the advice to revoke that grant names them.
   const oldLogins = isCreatedByOperator(key) ? [] : await otherLogins(session, found);
   await visit(session, found, async (inner) => {
     if (access !== "Owner") {
@@ -284,6 +295,8 @@ export function creatorGrants(
   const { owner, row } = found;
   const groups = ACCESS_LEVELS.map((each) => [groupOf(found, each), each] as const)
     .filter(([group]) => group === owner || existing.some((role) => role.name === group));
+  // Logins 0 and 1 are the main user's. Any other login without a `user` belongs to a removed user, and default
+  // privileges would keep it from being dropped.
   const removed = allLogins(record.users?.length).filter((n) => n > 1 && userAt(record, n).user === undefined)
     .map((n) => usernameOf(row, n));
   return ownerLogins(found, existing).flatMap(({ name: creator }) =>
@@ -360,6 +373,7 @@ export async function limitLogins(
   { connections }: LimitRequest,
 ): Promise<DatabaseRecord> {
   const record = withLimits(before, connections);
+  // The logins already have these limits, or the request sets none.
   if (record === undefined) return before;
   const existing = (await ownRoles(session, found.key)).map(({ name }) => name);
   const actual = await session.query<{ name: string; limit: number }>(
@@ -394,15 +408,21 @@ export async function disableLogins(
     numbers.map((n) => usernameOf(found.row, n)).filter((name) => existing.includes(name));
   const names = namesOf(disabled);
   if (names.length === 0) return next;
+
+  // A rotation's overlap has ended. The user is still trusted, so its sessions stay.
   if (request.endSessions !== true) {
     await session.mutate(names.map(disableLogin).join("; "));
     await reclaim(session, found);
     return next;
   }
-  // An owner can have let others into the database. In an adopted one, they cannot be told from its clients.
+
+  // A user was removed, or its access has changed. An `Owner` can have let others into the database, so `exists` makes
+  // `endAccess` revoke their grants too. In an import, such grants cannot be told from those of its earlier clients.
   const exists = owners.length > 0 && isCreatedByOperator(found.key);
   const others = existing.filter((name) => !names.includes(name));
   const left = await endAccess(session, { ...found, exists }, names, [], others);
+
+  // The user can also have granted a role to the database's other logins, such as the owner role to a `ReadOnly` user.
   const roles = await ownRoles(session, found.key);
   const unexpected = unexpectedMemberships(found, record, roles)
     .filter(([role]) => existing.includes(role) || role === found.owner);
@@ -411,7 +431,8 @@ export async function disableLogins(
     unexpected.some(([, member]) => [name, ...memberships].includes(member))
   )
     .map(({ name }) => name);
-  // Every Owner login acts as the owner role, and so can have changed that role's password.
+  // Every Owner login acts as the owner role, and so can have changed that role's password. Set the recorded password
+  // again. If the record has none, disable the login, because the removed user may know its password.
   const restores = exists && enabledIn(next).includes(0);
   await force(
     session,
@@ -430,6 +451,8 @@ export async function disableLogins(
   );
   if (owners.length === 0) return next;
 
+  // A removed `Owner` can have reopened replaced data, or left code and grants through which it keeps access. The
+  // application may need such code and grants, so they are only reported.
   await closeSiblings(session, found, replacedOf(found));
   await reclaim(session, found);
   const findings = await visit(session, found, async (inner) => {
@@ -489,6 +512,7 @@ function unexpectedMemberships(
  * it creates after `SET ROLE NONE`, and before PostgreSQL 16.5, 15.9 and 14.14 also after `DISCARD ALL`.
  */
 async function reclaim(session: Session, found: CatalogEntry): Promise<void> {
+  // Skip a login that owns a database, because REASSIGN OWNED would give that database away too.
   const others = ownerLogins(found, await ownRoles(session, found.key))
     .filter(({ hasObjects, owns }) => hasObjects && owns.length === 0).map(({ name }) => name);
   if (others.length === 0) return;

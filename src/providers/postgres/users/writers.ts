@@ -1,5 +1,7 @@
 /**
- * Finds the logins that someone has let write to a locked database. Server-wide privileges do not count.
+ * Finds the logins that someone has let write to a locked database. A lock disables only the operator's logins. A login
+ * that an administrator made, such as for a nightly job, may still be storing data, so it holds off the purge even
+ * without a session. Server-wide privileges do not count, because they say nothing about this database.
  *
  * @module
  */
@@ -45,6 +47,9 @@ export async function writersOf(
 ): Promise<Writer[]> {
   const writing = [found.owner, groupOf(found, "ReadWrite")];
   const members = await session.query<Writer>(MEMBERS, [writing, roles.map(({ name }) => name)]);
+
+  // Grants on tables are visible only inside the database. Connect only if no writer is known yet, the database accepts
+  // connections, and another login can reach it.
   const open = found.row.connectable === true && found.row.limit !== HALF_DROPPED;
   const guests = members.length > 0 || !open ? [] : await otherLogins(session, found);
   if (guests.length === 0) return members;

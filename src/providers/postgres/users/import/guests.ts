@@ -1,5 +1,9 @@
 /**
- * Closes an imported database to the logins that do not use it. PostgreSQL lets every role connect by default.
+ * Advises how to close an imported database to the logins that do not use it.
+ *
+ * PostgreSQL lets every role connect through `PUBLIC` by default, including other tenants. Simply revoking that would
+ * also shut out the application or a monitoring tool. So each login that may need the database first gets its own
+ * grant.
  *
  * @module
  */
@@ -70,6 +74,7 @@ export async function closing(
   const guests = await inner.query<Guest>(GUESTS, [operator, application]);
   const { unknown, another } = Object.groupBy(guests, databaseUsedBy);
   const kept = guests.filter((guest) => databaseUsedBy(guest) !== "another").map(({ name }) => name);
+  // If the grants do not fit into one message, `PUBLIC` keeps its access until a later message has granted the rest.
   const isComplete = kept.length <= MAX_GRANTS;
   // The operator measures the database's size.
   const grantees = [operator, ...kept.slice(0, MAX_GRANTS)].join(", ");

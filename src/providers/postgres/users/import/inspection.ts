@@ -26,6 +26,7 @@ export function inspectImport(
   const inspect = async (inner: Session) => {
     const survey = await surveyImport(inner, address.user);
     const remedies = [...await closing(inner, survey), ...reassignmentAdvice(survey, survey.owner)];
+    // With no SQL left to run, the import is complete, and an obstacle is only worth a warning.
     if (remedies.length === 0) return { warning: obstacleWarning(survey) };
     return { problem: describeRemedies([...remedies, keptObjects(survey, survey.owner)], survey.database) };
   };

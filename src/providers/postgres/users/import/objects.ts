@@ -1,6 +1,12 @@
 /**
  * Reads the objects of an imported database, and decides which of them keep their owners.
  *
+ * An import gives the application's objects to the owner role, so that the Secret's login can alter them. For some
+ * objects, that would do harm. A table's owner bypasses row-level security that is not forced, so the application would
+ * see hidden rows. Views and `SECURITY DEFINER` routines (*definers*) run with their owner's rights, so a pooler's
+ * password lookup would stop working. An *administrator* is a superuser or has `CREATEROLE`, and `roles.ts` defines
+ * *guests*.
+ *
  * @module
  */
 import type { Session } from "../../session.ts";
@@ -31,7 +37,11 @@ export interface ObjectGroup {
   readonly ids: readonly string[];
 }
 
-/** Selects the tables on which the application has only grants, and which limit it on purpose. */
+/**
+ * Selects the tables on which the application has only grants, and which limit it on purpose: by row-level security, or
+ * because an administrator owns them and withholds `UPDATE`, as for an audit log. As their owner, the application would
+ * lose the limit.
+ */
 const LIMITING_TABLES = `SELECT id
   FROM tables JOIN pg_shdepend ON (classid, objid) = (class, id) JOIN db ON db.oid = dbid
     JOIN application ON member = refobjid
@@ -138,7 +148,10 @@ export function holdingsOf(
   return { kept: objects.filter(isKept), movable: objects.filter((group) => !isKept(group)) };
 }
 
-/** An administrator's routines are the application's only if it ran migrations, and keeps no table that they may need. */
+/**
+ * Returns whether an administrator's definers count as the application's. They do if the administrator hands over
+ * tables, views or types, and so ran the migrations. It must also keep no table, because the definers may need it.
+ */
 function handsOverSchema(objects: readonly ObjectGroup[]): boolean {
   if (objects.some((group) => group.needsOwner && isTable(group))) return false;
   return objects.some(({ kind, type, needsOwner }) =>

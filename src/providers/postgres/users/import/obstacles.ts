@@ -1,5 +1,7 @@
 /**
- * Explains the obstacles to an import. Each cure needs a decision, so the messages lead to the guide and have no SQL.
+ * Explains the obstacles to an import: the objects that make a change of owners unsafe. For example, a superuser's
+ * `SECURITY DEFINER` routine uses a table that the Secret's login could then replace, to run code as the superuser.
+ * Each cure needs a decision, so the messages lead to the guide and have no SQL.
  *
  * @module
  */
@@ -10,7 +12,10 @@ import type { ImportSurvey } from "./survey.ts";
 /** Where the cures are. */
 export const OBSTACLES_GUIDE = "docs/tasks/administrator/import.md#remove-the-obstacles";
 
-/** Returns the advice that takes the place of all changes of an owner. */
+/**
+ * Returns the advice that takes the place of all changes of an owner. The Secret `waits` if the database itself needs
+ * another owner, and `works` if only its objects do.
+ */
 export function heldByObstacles({ obstacles, isReadable }: ImportSurvey, secret: "waits" | "works"): Remedy {
   const backups = isReadable
     ? "The Secret and the backups do not wait for that."

@@ -1,6 +1,9 @@
 /**
- * Advises an owner role for a database whose present one the operator cannot use. The same message has the rest of
- * the import's SQL, so that an administrator is needed only once.
+ * Advises an owner role for an import whose present owner the operator cannot use.
+ *
+ * The Secret's login acts as the database's owner. If `postgres` owns `orders`, the tenant would become a superuser. So
+ * the owner must be *confined*, which means without privileges outside the database, and the operator must be able to
+ * grant it. The same message has the rest of the import's SQL, so that an administrator is needed only once.
  *
  * @module
  */
@@ -62,7 +65,8 @@ const KEPT_OUT = ["28000", "42501", "53300", "55000"];
 
 /** Returns what keeps the operator from managing the database, and the SQL that fixes it. */
 export async function ownerAdvice(session: Session, found: CatalogEntry, owner: Owner): Promise<string> {
-  // The operator connects as itself, so it stays out if a tenant has had the database, or if a login runs code.
+  // The operator would connect as itself, and must not run someone else's code with its rights. So it stays out if a
+  // tenant has had the database, or if connecting fires a trigger.
   if (found.record !== undefined || owner.hasLoginTrigger) return adviceFromOutside(found, owner);
   const inside = await session.alongside(async (inner) => {
     const survey = await surveyImport(inner, found.row.operator);
@@ -73,9 +77,11 @@ export async function ownerAdvice(session: Session, found: CatalogEntry, owner: 
   if (!inside) return adviceFromOutside(found, owner);
 
   const { survey, closed } = inside;
+  // The database needs a new owner, which an obstacle makes unsafe. Closing it to other tenants need not wait.
   if (!isConfined(owner) && survey.obstacles.length > 0) {
     return describeRemedies([heldByObstacles(survey, "waits"), ...closed], owner.database);
   }
+  // A confined owner stays, and only has to be granted to the operator. Without a `next`, the SQL creates a role.
   const next = isConfined(owner) ? owner : await applicationsRole(session, found, owner, survey);
   const name = next?.name ?? owner.dedicated;
   const [before, after] = changeOwner(owner, next);
@@ -100,9 +106,10 @@ async function applicationsRole(
   return role && isConfined(role) ? role : undefined;
 }
 
-/** Fixes only the owner role. The check that follows the import advises the rest. */
+/** Fixes only the owner role, without a look inside the database. The check after the import advises the rest. */
 function adviceFromOutside({ name, record, row }: CatalogEntry, owner: Owner): string {
-  // After the import, the Secret's login has CREATEDB too, and a new owner would not take that back.
+  // The owner can stay if it is confined. It also stays if it has gained CREATEDB after the import: the Secret's login
+  // then has that right too, and a new owner would not take it back.
   if (owner.owns && !owner.shared && (record !== undefined || !owner.createdb)) {
     const demotion: Remedy = {
       sentences: [owner.createdb && "NOCREATEDB takes its right to create databases."],
@@ -110,6 +117,8 @@ function adviceFromOutside({ name, record, row }: CatalogEntry, owner: Owner): s
     };
     return describeRemedies([...changeOwner(owner, owner), demotion, UNSURVEYED]);
   }
+
+  // The former owner joins the new role, so that its application keeps working. A superuser needs no membership.
   const [before, after] = changeOwner(owner, undefined);
   const server = { major: versionOf(row.version).major, operator: owner.operator };
   const remedies = [
@@ -119,6 +128,7 @@ function adviceFromOutside({ name, record, row }: CatalogEntry, owner: Owner): s
     UNSURVEYED,
   ];
   if (record === undefined) return describeRemedies(remedies);
+  // The record names the former owner, so the operator would report the new owner as a conflict.
   const forgetting: Remedy = {
     sentences: ["DELETE removes the operator's record of the former owner."],
     statements: [`DELETE FROM ${row.store}.${RECORDS} WHERE database = ${literal(name)}`],

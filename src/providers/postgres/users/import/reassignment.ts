@@ -1,7 +1,9 @@
 /**
- * Gives an imported database's objects to its owner role, and takes nothing from their former owners.
+ * Advises the SQL that gives an import's objects to its owner role, and takes nothing from their former owners.
  *
- * `REASSIGN OWNED` cannot do that. It would also give away a role's other databases, and the objects that must stay.
+ * Suppose that the role `migrator` created the tables of `orders`. The Secret's login acts as the owner role, so it
+ * cannot alter them. The SQL gives them to the owner role, and makes `migrator` a member, so that it keeps working.
+ * `REASSIGN OWNED` would also give away the role's other databases, and the objects that must stay (`objects.ts`).
  *
  * @module
  */
@@ -23,14 +25,21 @@ const among = (roles: readonly Holder[]) =>
 export function reassignmentAdvice(survey: ImportSurvey, owner: string): Remedy[] {
   const isNew = owner !== survey.owner;
   const others = survey.holders.filter(({ name }) => name !== owner);
+
+  // If the database gets a new owner, even an application role without objects must join it. A superuser need not.
   const givers = others.filter((role) =>
     role.isApplication && (needsReassignment(role) || (isNew && !role.isSuperuser))
   );
   const members = givers.filter(({ isSuperuser }) => !isSuperuser);
+
+  // A guest, such as an analyst, keeps its tables. The owner role still needs access to them, or backups would stop.
+  // `hidesTables` describes only the present owner, so a new owner gets grants from every guest with a table.
   const guests = others.filter((role) =>
     !role.isApplication && !role.isAdministrator && (isNew ? role.tables.owned > 0 : role.hidesTables)
   );
   const sharing = guests.length > 0 ? [shareTables(guests, owner)] : [];
+
+  // An obstacle forbids every change of an owner. Sharing changes none.
   if (givers.length > 0 && survey.obstacles.length > 0) return [heldByObstacles(survey, "works"), ...sharing];
   return [
     ...(givers.length > 0 ? [changeOwners(givers, owner)] : []),
@@ -49,8 +58,11 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
   const logins = givers.filter(({ isAdministrator }) => !isAdministrator);
   const administrators = givers.filter(({ isAdministrator }) => isAdministrator);
   const movable = givers.flatMap((role) => role.movable);
+
+  // Each step selects statements, and a number that gives their order.
   const steps = [
     // A table can get its policies between the message and the paste.
+    // If a table already has policies, the message warns of them instead.
     !movable.some(({ isSecured }) => isSecured) &&
     `SELECT 'DO $x$BEGIN RAISE ''A table has gained row-level security, so use a current message''; END$x$', 0
       FROM handed JOIN pg_class ON oid = id WHERE relrowsecurity`,
@@ -70,6 +82,7 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
     `SELECT format('GRANT ALL ON LARGE OBJECT %s TO %s', oid, ${target}), 0
       FROM pg_largeobject_metadata WHERE lomowner IN ${among(givers)}`,
   ].filter(Boolean).join(" UNION ALL ");
+
   const hasDefaults = givers.some((role) => role.hasDefaultPrivileges);
   const definers = objectsIn(movable.filter(({ isDefiner }) => isDefiner));
   return {
@@ -103,6 +116,10 @@ function changeOwners(givers: readonly Holder[], owner: string): Remedy {
   };
 }
 
+/**
+ * The old logins may go on creating tables. If a login loses nothing by it, its new sessions act as the owner role.
+ * Default privileges let the Secret's login use what the other sessions create.
+ */
 function shareLaterObjects(survey: ImportSurvey, members: readonly Holder[], owner: string): Remedy {
   const acting = members.filter(({ canActAsOwner }) => canActAsOwner);
   return {
@@ -125,6 +142,7 @@ export function membership(
 ): Remedy {
   // The operator is a member already, and must not inherit.
   const members = roles.filter(({ name }) => name !== operator);
+  // Before PostgreSQL 16, inheritance is an attribute of the member, and cannot be set for one grant.
   const [option, altered] = major >= 16
     ? [" WITH INHERIT TRUE", []]
     : ["", members.filter((role) => !role.inherits)];

@@ -1,5 +1,6 @@
 /**
- * Joins the parts of an import's advice into one message, whose SQL is safe to run beside the application.
+ * Joins the parts of an import's advice into one message. An administrator pastes its SQL while the application is
+ * running, and perhaps into the wrong database. Neither may do harm.
  *
  * @module
  */
@@ -41,12 +42,15 @@ export function describeRemedies(remedies: readonly Remedy[], database?: string)
   const queries = all("queries");
   const sentences = all("sentences");
   if (queries.length > 0) {
+    // In the wrong database, the queries would change the wrong objects, so the block stops before them. It stops
+    // before the statements too, if they would be unsafe on their own.
     const position = remedies.some(({ needsQueries }) => needsQueries) ? 0 : statements.length;
     statements.splice(position, 0, stopOutside(database!));
     statements.push(executing(queries));
     sentences.push("The details are in docs/reference/postgres.md#the-sql-of-an-import.");
   }
   if (statements.length === 0) return sentences.join(" ");
+
   const isAtomic = queries.length > 0 || remedies.some(({ mustSucceed }) => mustSucceed);
   const sql = isAtomic ? pinnedBlock(statements.join("; ")) : statements.join("; ");
   const where = database && `in database ${named([{ name: database }])}`;

@@ -1,5 +1,9 @@
 /**
- * Finds out who owns an imported database and its objects. The SQL reads facts, and `roles.ts` and `objects.ts` judge them.
+ * Finds out who owns an imported database and its objects.
+ *
+ * A database that was made by hand can have objects of many roles: the application's, an administrator's, and an
+ * analyst's. Only the application's objects should go to the owner role, as which the Secret's login acts. The SQL here
+ * reads facts, `roles.ts` and `objects.ts` judge them, and `reassignment.ts` turns the result into advice.
  *
  * @module
  */
@@ -132,8 +136,8 @@ export async function surveyImport(inner: Session, operator: string): Promise<Im
 type JudgedRole = Omit<Holder, "canActAsOwner">;
 
 /**
- * Returns the {@linkcode ImportSurvey.obstacles}. Only an object that keeps its owner can be one. For example, the tenant
- * could run its own code as a superuser through a `SECURITY DEFINER` routine that the superuser still owns.
+ * Returns the {@linkcode ImportSurvey.obstacles}. Only an object that keeps its owner can be an obstacle. For example,
+ * the tenant could run its own code as a superuser through a `SECURITY DEFINER` routine that the superuser still owns.
  */
 function obstaclesAmong(
   objects: readonly ObjectGroup[],
@@ -142,6 +146,8 @@ function obstaclesAmong(
 ): ObjectGroup[] {
   const application = roles.filter(({ isApplication }) => isApplication);
   const handed = application.flatMap(({ movable }) => movable);
+  // For example, a role for migrations owns a table so that its policies apply to the running application. With the
+  // rights of the table's owner, the application would see every row.
   const limitsApplication = ({ isSecured, owner }: ObjectGroup) =>
     isSecured && owner !== database.owner && application.some(({ name }) => name === owner);
   return objects.filter((group) => !handed.includes(group))
@@ -166,8 +172,8 @@ async function readHolders(
 }
 
 /**
- * Reads the {@linkcode ImportSurvey.strangers}. Someone else may have left a function or a view in the database before its
- * import. The application could run that code, so the advice names its author.
+ * Reads the {@linkcode ImportSurvey.strangers}. Someone else may have left a function or a view in the database before
+ * its import. The application could run that code, so the advice names its owner.
  */
 function readStrangers(inner: Session, objects: readonly ObjectGroup[], application: readonly string[]) {
   const ofGuests = objects.filter(({ owner }) => !application.includes(owner));
