@@ -91,7 +91,7 @@ export async function authorizeAccess(
   }
 
   const tagged = await taggedResource(run, database);
-  // On a SQL server, a database with a chosen name gets the last part of its ID from its record. If the record is
+  // On a shared server, a database with a chosen name gets the last part of its ID from its record. If the record is
   // lost, the ID is shorter than the ID in the owner's status, and must still match.
   const mayBePartial = env.view(uid).servers !== undefined && tags[TAG.uid] === undefined;
   // A resource with this ID in `status.providerId` still owns the database, even if someone removed or

@@ -96,7 +96,7 @@ Deno.test("kubectl edb", async (t) => {
     },
     "reports why the operator refuses": async () => {
       fails(await create("typo", { engine: "postgress" }), /InvalidSpec.*postgress/);
-      assertMatch(await succeeds(edb("status typo")), /InvalidSpec[^]*postgress[^]*blocked/);
+      assertMatch(await succeeds(edb("status typo")), /InvalidSpec[^]*postgress[^]*stalled/);
       fails(await edb("connect typo"), /InvalidSpec/);
       fails(await edb("rotate typo"), /InvalidSpec/);
       assertEquals(await requested("typo"), undefined);

@@ -331,7 +331,7 @@ withLive(
     let rivals: Promise<string>[] = [];
     await using racing = providerOn(server.urlOf(OPERATOR), {
       onStatement(text) {
-        if (rivals.length > 0 || !text.includes("pg_replication_slots")) return;
+        if (rivals.length > 0 || !text.includes("pg_subscription")) return;
         rivals = [provider.delete(id, CALL), lock(), db.addLogin(READER), purge()].map(classOf);
       },
     });
