@@ -335,7 +335,8 @@ export class BackupCatalog {
         : { ...listed, value: schemaOf(key)?.safeParse(document).data };
     } catch (error) {
       if (!(error instanceof BucketError) || error.kind === "unavailable") throw error;
-      // An absent object is forgotten. An unreadable object stays, because it still shows that a backup exists.
+      // If the object has been deleted, drop it from the cache. If it is only unreadable, keep it, so that a damaged
+      // backup is not mistaken for no backup.
       if (error.kind === "unreadable") found = listed;
     }
     // A list or a write may have replaced the entry during the read.

@@ -176,7 +176,8 @@ export class ResourceReader {
     const keys = new Set([...ownKeys, ...earlier.filter(isTrusted).map(({ databaseKey }) => databaseKey)]);
     const related = [...keys].flatMap((key) => this.catalog.ofDatabase(key));
     // A series under another name can have a later timeline, or say which tenant has taken an inherited database.
-    // A new resource also needs unlisted clusters' series with its name, because they can keep it from starting empty.
+    // A new resource must not start empty if backups exist under its name. So it reads those backups even if their
+    // cluster is not in `previousClusters`.
     const all = new Set([...related.filter(isTrusted), ...isNew ? earlier : []]);
     return { own, earlier, related, all: [...all] };
   }

@@ -210,7 +210,10 @@ function hasBackupBefore(
   });
 }
 
-/** Describes each unlisted cluster, so that an administrator can recognize it. A renamed database counts once. */
+/**
+ * Describes each other cluster that has backups here and is not in `previousClusters`, so that an administrator can
+ * recognize it. A renamed resource has a folder under each name, and only the folder with its latest name is counted.
+ */
 function otherClusters(catalog: BackupCatalog, require: Require): BucketSurvey["otherClusters"] {
   const others = catalog.all.filter((each) =>
     !isTrusted(each) && each.lastBackupAt !== undefined && !each.isRenamed

@@ -53,7 +53,7 @@ export function loginRefusal(error: unknown): string {
   const state = sqlState(error);
   if (state === undefined) throw error;
   const { message, routine } = error as Error & { routine?: string };
-  const refused = state === "28P01" || state === "42501" ||
+  const refused = state === "28P01" || state === FORBIDDEN ||
     (state === "28000" && routine === "InitializeSessionUserId");
   if (refused) return printable(message);
   throw loginError(error, state === "28000" || PASSING.test(state));

@@ -156,11 +156,11 @@ export function failureCondition(failure: Failure, user?: string, usualReason?: 
 
   // The operator wrote these messages for the user, so they get no further advice.
   if (reason === "CrdOutdated") return unknown(reason, failure.message);
-  // A conflict over a Secret takes the general form below, which also names the affected user.
+  // A refusal to write a Secret is handled further down, where the message also says which user's Secret it is.
   if ((isRefusal(failure) && failure.operation !== "writeSecret") || failure.code === "DataRemains") {
     return no(reason, oneLine(failure.message));
   }
-  // So long a message contains SQL for an administrator to run, which must not be truncated.
+  // A message of this length contains SQL for an administrator to run, which must not be truncated.
   if (failure.errorClass === "rejected" && failure.message.length > MAX_ADVICE) {
     return no(reason, failure.message);
   }

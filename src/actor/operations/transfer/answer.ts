@@ -86,7 +86,8 @@ export function checkTransfer(run: OperationRun): Promise<void> {
       // The plugin may have planned a recovery from an older status, so also publish which data is newest now.
       const ctx = run.stores.context();
       const notices = [
-        // This warning says that another timeline's backups hold other rows, which bears on the choice of a backup.
+        // If two versions of the database have been running, as after a recovery, their backups have different rows.
+        // Someone who is about to load a backup is warned of that.
         ...ends.source.backup === undefined ? [] : olderTimelineNotices(ctx),
         ...result.notices,
       ];

@@ -249,7 +249,8 @@ function loadVariables(plan: CopyPlan): Record<string, string> {
 
   const finish = [REPEAT_GRANTS, REPEAT_REVOKES, `${FORCE_AGAIN};`];
   if (plan.trial === "Schema") {
-    // A trial of the schema loads no rows, but a materialized view can compute rows even from empty tables.
+    // This test restore is meant to write no rows. So it skips the refresh of materialized views, whose queries can
+    // produce rows even if all tables are empty.
     skip.push(REFRESH_ENTRIES);
   } else if (plan.forcing !== "none") {
     // A view that is refreshed before the policies apply would show the owner every row.

@@ -217,7 +217,8 @@ export async function destroy(
   const names = unshared(roles, found);
   await endPrepared(session, found, names);
   if (found.exists) {
-    // Save the intent first. After a crash, the missing database would otherwise seem dropped by someone else.
+    // Mark the record as `deleting` before the drop. After a crash, the operator would otherwise find the database
+    // missing, and conclude that someone else had dropped it.
     const mark = saveRecord(found, { ...record, deleting: true, instance: row.instance ?? undefined });
     const steps = [mark, ...names.map(disableLogin), ...closeDatabase(name, owner, row.limit)];
     await force(session, names, steps.join("; "));

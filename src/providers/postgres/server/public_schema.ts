@@ -8,7 +8,7 @@ import { type Clock, NOW } from "../../../util/clock.ts";
 import { messageOf } from "../../../util/text.ts";
 import { printable } from "../../classify.ts";
 import { askToRun } from "../../sql/servers.ts";
-import { classifySqlState, hbaRefusal, sqlState } from "../errors.ts";
+import { classifySqlState, FORBIDDEN, hbaRefusal, sqlState } from "../errors.ts";
 import type { Session } from "../session.ts";
 import { asRole, identifier } from "../statements.ts";
 
@@ -61,7 +61,7 @@ export class PublicSchema {
       const refusal = hbaRefusal(error, "operator");
       if (refusal !== undefined) return refusal;
       const why = printable(messageOf(error));
-      return state === "42501"
+      return state === FORBIDDEN
         ? `The owner of database ${database} cannot create tables, and the operator cannot grant that (${why}). ` +
           askToRun(grant, "in that database")
         : `The operator cannot check the privileges in database ${database} (${why}). ` +

@@ -12,7 +12,7 @@ import { ProviderError } from "../../provider.ts";
 import { allLogins, enabledIn, SLOTS, userAt } from "../../sql/logins.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { sqlState } from "../errors.ts";
+import { FORBIDDEN, sqlState } from "../errors.ts";
 import { requireOwnerRole } from "./imported.ts";
 import { CHOSEN, IS_CREATED, IS_OPERATOR } from "../usernames.ts";
 import { groupOf, isCreatedByOperator, usernameOf } from "../catalog/rows.ts";
@@ -56,7 +56,8 @@ function createdRoles(session: Session, found: CatalogEntry): Promise<CreatedRol
   const nameOf = (n: number) => usernameOf(row, n);
   const users = record?.users ?? [];
   const recorded = [
-    // An import's owner role is not the operator's, so only an administrator may grant it.
+    // The operator did not create an imported database's owner role, so it must not make itself a member of that
+    // role.
     ...(isCreatedByOperator(key) ? [found.owner] : []),
     ...(record === undefined ? [] : enabledIn(record).map(nameOf)),
     // Logins 0 and 1 are the main user's. Without a record, any of the other slots may have been used.
@@ -89,7 +90,7 @@ export async function regainRoles(session: Session, found: CatalogEntry): Promis
 
 /** Rethrows the error of a change. If the server refused because of one of the database's roles, adds the fix. */
 export async function explainRefusal(session: Session, found: CatalogEntry, cause: unknown): Promise<never> {
-  if (sqlState(cause) !== "42501") throw cause; // insufficient_privilege
+  if (sqlState(cause) !== FORBIDDEN) throw cause;
   await requireOwnerRole(session, found);
   requireUnprivileged(await createdRoles(session, found));
   throw cause;
