@@ -109,6 +109,19 @@ Deno.test("documented tasks exist", async () => {
   await assertAllValid(/\bdeno\S* task (?:-q )?([a-z][\w:-]*)/g, (name) => name in project.tasks);
 });
 
+Deno.test("no command ends with a comment, which an unconfigured zsh passes as arguments", async () => {
+  for (const document of DOCUMENTS) {
+    const blocks = codeBlocks(await read(document)).filter(({ language }) =>
+      /^(sh|shell|bash)$/.test(language)
+    );
+    for (const { text, line } of blocks) {
+      const withoutHereDocuments = text.replace(/<<-? ?'?(\w+)'?(.*\n)[^]*?^\1$/gm, "$2");
+      const withoutStrings = withoutHereDocuments.replace(/'[^']*'|"[^"]*"/g, "string");
+      assertEquals(withoutStrings.match(/^.*\S[ \t]+#.*/gm), null, `${document}:${line}`);
+    }
+  }
+});
+
 Deno.test("every documented image build names its platform", async () => {
   await assertAllValid(/(docker build .*)/g, (command) => command.includes("--platform"));
 });

@@ -26,7 +26,7 @@ export interface ServerEnvironment {
 
 /** The user ID of `nobody`. PostgreSQL refuses to run as root. */
 const NOBODY = 65_534;
-/** The time limit for the download and the start together. */
+/** The time limit for a server to accept connections. The download has its own. */
 const START_MS = 90_000;
 const POLL_MS = 50;
 /** Below the ephemeral ports, which any outgoing connection could take while a server starts or is replaced. */
@@ -69,10 +69,9 @@ export async function startPostgres(
   const [adminPassword, password] = [crypto.randomUUID(), predecessor?.password ?? crypto.randomUUID()];
   const port = predecessor?.port ?? freePort(random);
   const urlOf = (login: string) => `postgres://${login}@127.0.0.1:${port}/postgres?sslmode=disable`;
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(START_MS)]);
   let stop = () => Deno.remove(folder, { recursive: true });
   try {
-    await installBinaries(build, folder, limit);
+    await installBinaries(build, folder, signal);
     await Deno.chmod(folder, 0o700);
     await Deno.writeTextFile(`${folder}/password`, adminPassword, { mode: 0o600 });
     if (user) await run("chown", { args: ["-R", `${NOBODY}`, folder] });
@@ -98,6 +97,7 @@ export async function startPostgres(
       await supervisor.stdin.close();
       await supervisor.status;
     };
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(START_MS)]);
     await runOnceReady(urlOf(`postgres:${adminPassword}`), setUpStatements(password), clock, limit);
     return { url: urlOf(`edb_operator:${password}`), stop };
   } catch (cause) {
