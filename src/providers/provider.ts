@@ -75,6 +75,8 @@ export interface ProviderInfo extends ServersInfo {
   readonly validate?: ((spec: NewSpec, className: string) => void) | undefined;
   /** Settings that work but are probably unintended, as complete sentences for the class's status. */
   readonly warnings?: readonly string[] | undefined;
+  /** Further warnings, which only a class with backups reports. */
+  readonly backupWarnings?: readonly string[] | undefined;
 }
 
 /** A request for a new database. */

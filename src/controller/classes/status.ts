@@ -54,6 +54,7 @@ export interface ClassState {
   readonly insecureServers?: readonly string[] | undefined;
   /** The provider's warnings about the class's settings. Undefined if it checks none. */
   readonly warnings?: readonly string[] | undefined;
+  readonly backupWarnings?: readonly string[] | undefined;
   /**
    * The error from the last attempt to ask the provider which account the credentials belong to, if it
    * failed.
@@ -190,12 +191,15 @@ function verified({ insecureServers }: ClassState): ConditionFields[] {
   return [condition("False", "Unverified", message)];
 }
 
-function configured({ warnings: ofProvider, bucket, droppedFields = [] }: ClassState): ConditionFields[] {
+function configured(state: ClassState): ConditionFields[] {
+  const { warnings: ofProvider, backupWarnings = [], bucket, droppedFields = [] } = state;
   const type = "Configured";
   if (droppedFields.length > 0) {
     return [{ type, status: "False", reason: "CrdOutdated", message: outdatedCrdMessage(droppedFields) }];
   }
-  const ofBucket = bucket ? [...bucket.warnings.map(normalize), ...recoveryWarnings(bucket)] : [];
+  const ofBucket = bucket
+    ? [...backupWarnings, ...bucket.warnings.map(normalize), ...recoveryWarnings(bucket)]
+    : [];
   if (ofProvider === undefined && ofBucket.length === 0) return [];
   const warnings = [...ofProvider?.map(normalize) ?? [], ...ofBucket];
   return warnings.length === 0

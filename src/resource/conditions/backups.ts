@@ -106,10 +106,12 @@ function trialProblem(
   const { newest, lastTried, lastFullyTried, trialKind } = facts;
   const { metadata: { namespace, name }, status } = ctx.object;
   if (trialKind !== undefined && ctx.view.now < diskFullWaitEndsAt(ctx, facts, settings)) {
+    const error = status?.internal?.trialFailure?.message;
     return no(
       "TrialFailed",
       "The server ran out of disk or crashed during a trial, so the next one waits for the class's verifyInterval. " +
-        "Ask an administrator to lower verifyMaxSizeGb, or to add disk and shorten verifyInterval until a trial has run.",
+        "Ask an administrator to lower verifyMaxSizeGb, or to add disk and shorten verifyInterval until a trial has run." +
+        (error === undefined ? "" : ` The last error: ${error}`),
     );
   }
 

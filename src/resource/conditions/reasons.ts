@@ -203,7 +203,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "An attempt to copy the database in `spec.restoreFrom.database` failed. The message has the last error. The source is unchanged.",
     operator:
-      "Empties the new database and tries again, up to five times in all, unless it refused the copy for a reason that a person must fix. Writes no connection Secret.",
+      "Empties the new database and tries again, up to five times in all, unless a person must fix the cause, such as a full disk. Writes no connection Secret.",
     user:
       "Fix the cause in the message. To retry after the last attempt, edit the spec or set the `db.my.domain/reconcile` annotation.",
     commands: [RECONCILE],

@@ -18,7 +18,7 @@ import { IGNORE, type StateConfig, waiting } from "../setup.ts";
 /** The state of a copy whose transfer has failed. */
 export const copyFailed: StateConfig = waiting({
   description:
-    `The copy was refused, or ${MAX_ATTEMPTS} attempts failed in a row. Waits for a spec edit or a reconcile request.`,
+    `The copy was refused or filled the disk, or ${MAX_ATTEMPTS} attempts failed in a row. Waits for a spec edit or a reconcile request.`,
   synced: ({ object: { status } }) =>
     no(
       "CopyFailed",

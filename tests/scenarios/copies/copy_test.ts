@@ -87,6 +87,29 @@ test("attempts stop after five failures, show the tool's error and resume on req
   await world.available("copy");
 });
 
+for (const crashes of [false, true]) {
+  const outcome = crashes ? "crashes its server" : "fails";
+  test(`a copy that fills the disk and ${outcome} is repeated only on request`, async ({ world, transfers, jobs, process, copy, untilRunning }) => {
+    jobs.fate = () => [jobs.started === 0 ? "fillsDisk" : "succeeds", 20_000];
+    copy();
+    await untilRunning();
+    if (crashes) {
+      // The next process finds the server down before it sees the Job's result.
+      const server = transfers.servers.of(databaseOf(world, "copy").id)!;
+      server.stop();
+      process.restart();
+      await world.run(10 * MINUTE);
+      server.bringBack();
+    }
+    await world.run(60 * MINUTE);
+    assertEquals([jobs.started, transfers.leftovers()], [1, []]);
+    assertEquals(world.condition("copy", "Stalled"), "True/CopyFailed");
+    assertStringIncludes(world.message("copy"), "No space left on device");
+    world.cluster.annotate("default", "copy", { [ANNOTATION.reconcile]: "1" });
+    await world.available("copy");
+  });
+}
+
 for (const change of ["an edit", "a reconcile"]) {
   test(`${change} causes one early attempt, and does not use up the others`, async ({ world, transfers, copy }) => {
     transfers.errors.set("open", new ProviderError("busy", "Not now"));

@@ -35,7 +35,7 @@ import { lastBackupIn } from "../../../resource/queries/backup_times.ts";
 import { restorePointsStatus } from "../../../resource/queries/restore_points.ts";
 import { FAILURE_FIELD } from "../../../resource/queries/schedule.ts";
 import { transferOf } from "../../../resource/queries/transfer.ts";
-import { interruptionOf } from "../../../resource/queries/transfer_blockers.ts";
+import { type Interruption, interruptionOf } from "../../../resource/queries/transfer_blockers.ts";
 import { canCallProvider } from "../../../resource/queries/transfer_steps.ts";
 import { untrackedTransfer } from "../../../resource/queries/untracked_transfer.ts";
 import { isGone } from "../../../resource/view.ts";
@@ -130,7 +130,10 @@ async function recordAbort(run: OperationRun): Promise<OpenTransfer> {
   // A final decision stands. A planned retry can still be called off, for example by a cancellation.
   if (transfer.phase === "Aborting" && transfer.next !== "Queued") return transfer;
   const interruption = interruptionOf(run.ctx, transfer);
-  if (interruption !== undefined) return await advance(run, transfer, { phase: "Aborting", ...interruption });
+  if (interruption !== undefined) {
+    const result = await fullDiskFailure(run, transfer) ?? interruption;
+    return await advance(run, transfer, { phase: "Aborting", ...result });
+  }
   if (transfer.phase === "Aborting") return transfer;
   return await failAttempt(
     run,
@@ -138,6 +141,17 @@ async function recordAbort(run: OperationRun): Promise<OpenTransfer> {
     "interrupted",
     "The operator was interrupted while it prepared the target",
   );
+}
+
+/**
+ * A load that fills the disk can crash its server, and the outage then interrupts the transfer before its Job is read.
+ * A copy that was only canceled would start again when the server returns.
+ */
+async function fullDiskFailure(run: OperationRun, transfer: OpenTransfer): Promise<Interruption | undefined> {
+  if (commitsInBucket(transfer.kind)) return undefined;
+  const job = await run.env.jobs?.get(jobName(transfer), { signal: run.signal })
+    .catch((error: unknown) => warn(run, transfer, "Job", error));
+  return job?.failure === "diskFull" ? { next: "Failed", message: job.message ?? "" } : undefined;
 }
 
 /** Removes what the attempt needed. Then records the transfer's result, or queues its next attempt. */

@@ -396,6 +396,7 @@ export class Server extends SqlServer<ServerInfo> {
       readOnly: row.read_only ? `Server ${this.label} ${IS_READ_ONLY}` : undefined,
       tlsOnly: this.#plaintext.refused,
       unpinnedRoles: row.unpinned_roles?.length,
+      backupWarnings: this.#findings?.backupWarnings,
       warnings: [
         ...row.unpinned_roles?.map(unpinnedWarning) ?? [],
         ...omittedWarnings(this.#omittedRoles, this.parameters.connectRoles),

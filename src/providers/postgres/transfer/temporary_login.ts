@@ -44,10 +44,14 @@ export async function admit(
     await force(session, [user], disableAndRenameRole(user, copyLoginName(key, randomUUID())));
   }
 
+  const [database] = await session.query<{ oid: number }>("SELECT oid FROM pg_database WHERE datname = $1", [
+    name,
+  ]);
+  if (database === undefined) throw cannotCopy(`The database ${name} no longer exists.`);
   const { major } = versionOf(row.version);
   const until = new Date(row.now.getTime() + seconds * 1_000).toISOString();
   const create = admitVisitor(user, [owner], major, await scramVerifier(password), until);
   const bypass = needsBypass ? [setBypass(user, true)] : [];
   await session.mutate([create, ...bypass, ...limitConnections(user, LOGIN_CONNECTIONS), ...also].join("; "));
-  return { ...routeTo(server.address), database: name, user, password, major };
+  return { ...routeTo(server.address), database: name, oid: database.oid, user, password, major };
 }
