@@ -18,6 +18,7 @@ import { usageOf } from "./process_usage.ts";
 import { eventually } from "../tests/support/eventually.ts";
 import { startCommand } from "./operator.ts";
 import { applyDefaultClass } from "./postgres/default_class.ts";
+import { STOCK } from "../tests/e2e/support/server_settings.ts";
 
 const LOCKED_DATABASES = 24;
 const COMMENT_BYTES = 200_000_000;
@@ -31,7 +32,7 @@ const SPEC = { version: "16" };
 await using stack = new AsyncDisposableStack();
 const kube = stack.use(await startKube());
 await installCrd(kube);
-const server = stack.use(await newServer(16));
+const server = stack.use(await newServer(16, STOCK));
 await applyDefaultClass(kube, server.urlOf(OPERATOR));
 const build = { checkout: dirname(import.meta.dirname!), unbundled: false };
 const command = await startCommand(build, kube.dir);

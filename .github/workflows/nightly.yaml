@@ -28,3 +28,25 @@ jobs:
       - uses: ./.github/actions/ci
         with:
           group: long ${{ matrix.part }}
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    defaults:
+      run:
+        shell: zsh -f -e {0}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: npx --yes deno@2.9.6 task test
+      - name: Move a database in the demo
+        if: ${{ !cancelled() }}
+        run: |
+          brew install postgresql@17
+          demo() { npx --yes deno@2.9.6 task -q demo "$@"; }
+          demo &
+          for _ in {1..120}; do demo kubectl apply -f examples/database.yaml && break; sleep 5; done
+          demo kubectl wait --for=condition=Ready edb/my-database --timeout=120s
+          demo psql my-database "CREATE TABLE t AS SELECT 100000 + n AS n, repeat('x', 19) FROM generate_series(1, 100000) n"
+          demo edb move my-database --yes
+          demo psql my-database "SELECT count(*) FROM t" | grep -x 100000

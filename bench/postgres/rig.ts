@@ -19,6 +19,7 @@ import { Api } from "../api.ts";
 import { type Build, startCommand } from "../operator.ts";
 import { BareSql } from "./bare_sql.ts";
 import { applyDefaultClass } from "./default_class.ts";
+import { STOCK } from "../../tests/e2e/support/server_settings.ts";
 
 /** How long any one wait may take, in milliseconds. */
 const TIMEOUT_MS = 300_000;
@@ -28,9 +29,9 @@ const TIMEOUT_MS = 300_000;
  * operator read a kubeconfig below /dev.
  */
 export async function serverInRam(major: PostgresMajor): Promise<PostgresServer> {
-  if (Deno.build.os !== "linux" || Deno.env.has("TMPDIR")) return await newServer(major);
+  if (Deno.build.os !== "linux" || Deno.env.has("TMPDIR")) return await newServer(major, STOCK);
   Deno.env.set("TMPDIR", "/dev/shm");
-  return await newServer(major).finally(() => Deno.env.delete("TMPDIR"));
+  return await newServer(major, STOCK).finally(() => Deno.env.delete("TMPDIR"));
 }
 
 /** An operator process. Disposing it sends SIGTERM and waits for it to exit. */

@@ -24,6 +24,7 @@ import { FaultProxy, postgresProtocol } from "../support/fault_proxy.ts";
 import { startOperator } from "../support/operator_process.ts";
 import { listFields } from "./fields.ts";
 import { BUCKET_PATH, type SampleServer, type StoredCluster } from "./samples.ts";
+import { STOCK } from "../e2e/support/server_settings.ts";
 
 const AGE_IDENTITY = `# This key is public. Use it only for tests.
 AGE-SECRET-KEY-1TESTTESTTESTTESTTESTTESTTESTTESTTESTTESTTESTTESTQQQQV3YH2G
@@ -47,8 +48,8 @@ if (existsSync(folder)) {
 
 await using stack = new AsyncDisposableStack();
 const cluster = stack.use(await SampleCluster.open());
-const [first, second] = [stack.use(await newServer(18)), stack.use(await newServer(18))];
-const mariadb = stack.use(await startMysql("mariadb"));
+const [first, second] = [stack.use(await newServer(18, STOCK)), stack.use(await newServer(18, STOCK))];
+const mariadb = stack.use(await startMysql("mariadb", [], STOCK));
 const proxy = stack.use(new FaultProxy(first.port, postgresProtocol));
 const firstUrl = first.urlOf({ ...OPERATOR, port: proxy.port });
 const bucket = `${cluster.dir}/bucket`;

@@ -23,6 +23,7 @@ import { installPlugin } from "../support/plugin.ts";
 import { startS3 } from "../support/s3.ts";
 import { inOrder } from "../support/steps.ts";
 import { addTenants } from "../support/tenants.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 const SET_UP = "docs/tasks/administrator/set-up-backups.md";
 const USE = "docs/tasks/developer/use-backups.md";
@@ -35,7 +36,7 @@ Deno.test("the guides to backups work", async (t) => {
   const use = <T extends AsyncDisposable>(started: Promise<T>) => started.then((each) => stack.use(each));
   const [kube, server, s3, { path: directory }] = await Promise.all([
     use(startKube()),
-    use(newServer(17)),
+    use(newServer(17, STOCK)),
     use(startS3()),
     use(tempDirectory()),
   ]);

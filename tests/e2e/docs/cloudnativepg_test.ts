@@ -18,6 +18,7 @@ import { Namespace } from "../support/namespace.ts";
 import { startPostgres } from "../support/postgres.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 const GUIDE = "docs/tasks/administrator/cloudnativepg.md";
 /** This is no loopback address, but on Linux it reaches the servers that listen on one. */
@@ -27,7 +28,7 @@ Deno.test("the CloudNativePG guide keeps the Cluster's replication and metrics w
   const step = inOrder(t);
   await using stack = new AsyncDisposableStack();
   const kube = stack.use(await startKube());
-  const server = stack.use(await startPostgres(18));
+  const server = stack.use(await startPostgres(18, STOCK));
   const page = await read(GUIDE);
   const [cluster, databaseClass] = codeBlocks(page).filter(({ language }) => language === "yaml")
     .flatMap(({ text }) => parseManifests(text)) as [Manifest, Manifest];

@@ -21,6 +21,7 @@ import { inOrder } from "../support/steps.ts";
 import { addTenants } from "../support/tenants.ts";
 import { ProductionFiles } from "./production_files.ts";
 import { Reader } from "./reader.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 const GUIDE = "docs/tasks/developer/use-extensions.md";
 const CLASS = "examples/production/class.yaml";
@@ -39,7 +40,7 @@ Deno.test("the guides lead from the README's manifests to a restored database wi
   const use = <T extends AsyncDisposable>(started: Promise<T>) => started.then((each) => stack.use(each));
   const [kube, server, s3, { path: directory }] = await Promise.all([
     use(startKube()),
-    use(newServer(18)),
+    use(newServer(18, STOCK)),
     use(startS3()),
     use(tempDirectory()),
   ]);

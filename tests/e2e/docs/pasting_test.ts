@@ -23,6 +23,7 @@ import { startPostgres } from "../support/postgres.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { ProductionFiles } from "./production_files.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 /** The first server's password, which needs escaping in a URL. */
 const PASSWORD = "a b+c/?#@%";
@@ -39,9 +40,9 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
   const use = <T extends AsyncDisposable>(started: Promise<T>) => started.then((each) => stack.use(each));
   const [kube, server, second, mariadb] = await Promise.all([
     use(startKube()),
-    use(startPostgres(16)),
-    use(startPostgres(16)),
-    use(startMysql("mariadb")),
+    use(startPostgres(16, STOCK)),
+    use(startPostgres(16, STOCK)),
+    use(startMysql("mariadb", [], STOCK)),
   ]);
   await succeeds(helm(["install", NAME, CHART, "-n", SYSTEM, "--create-namespace"], kube));
   const [ns, system] = [new Namespace(kube, "default"), new Namespace(kube, SYSTEM)];
@@ -266,7 +267,7 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
     await ns.ready("orders");
   });
   await step("adding a MySQL server keeps the first server's TLS mode", async () => {
-    const other = await use(startMysql("mariadb"));
+    const other = await use(startMysql("mariadb", [], STOCK));
     await system.kubectl('patch secret mysql-servers -p {"stringData":{"sslmode":"require"}}');
     await succeeds(paste(add(other.port, OPERATOR_PASSWORD).replaceAll("postgres", "mysql")));
     await succeeds(paste("kubectl edb rotate wiki"));

@@ -15,12 +15,13 @@ import { freePorts, run, runOrThrow, startBackground, stopBackground } from "../
 import { assertFired, forAnHour } from "../support/promtool.ts";
 import { inOrder } from "../support/steps.ts";
 import { ProductionFiles } from "./production_files.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 const GUIDE = "docs/tasks/administrator/prepare-for-production.md";
 
 Deno.test("connectRoles lets the platform back up and pool a server", async (t) => {
   const step = inOrder(t);
-  await using server = await newServer(15);
+  await using server = await newServer(15, STOCK);
   const { dir, port } = server;
   const account = {
     host: "127.0.0.1",
@@ -154,7 +155,7 @@ ${codeBlocks(guide).find(({ language }) => language === "ini")!.text}`,
 });
 
 Deno.test("a second class on the server warns until it admits the backup role", async () => {
-  await using server = await newServer(15);
+  await using server = await newServer(15, STOCK);
   await sql(
     server,
     `CREATE ROLE backup LOGIN BYPASSRLS IN ROLE pg_read_all_data PASSWORD 'backup';

@@ -32,6 +32,7 @@ import {
   startEmpty,
   troubleshoot,
 } from "./reader.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 const SETUP = "docs/tasks/administrator/set-up-server.md";
 const IMPORT = "docs/tasks/administrator/import.md";
@@ -62,8 +63,8 @@ Deno.test("the administrator's and the developer's guides work one after another
   const use = <T extends AsyncDisposable>(started: Promise<T>) => started.then((each) => stack.use(each));
   const [kube, server, newer] = await Promise.all([
     use(startKube()),
-    use(startPostgres(15)),
-    use(startPostgres(18)),
+    use(startPostgres(15, STOCK)),
+    use(startPostgres(18, STOCK)),
   ]);
   const ns = new Namespace(kube, "default");
   const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));

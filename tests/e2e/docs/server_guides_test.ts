@@ -11,6 +11,7 @@ import { installPlugin } from "../support/plugin.ts";
 import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { LONG } from "../../support/long.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 const GUIDE = "docs/tasks/administrator/maintain-servers.md";
 const SYSTEM = "externaldatabase-system";
@@ -18,8 +19,8 @@ const INSTALLATION = `${Deno.env.get("POSTGRES_INSTALLATIONS") ?? "/usr/lib/post
 
 Deno.test("the guides for database servers work on PostgreSQL", async (t) => {
   const step = inOrder(t);
-  await using server = await newServer(15);
-  await using spare = await newServer(15);
+  await using server = await newServer(15, STOCK);
+  await using spare = await newServer(15, STOCK);
   await using cluster = await TestCluster.open();
   const env = {
     ...shellEnv(await installPlugin(cluster.dir), dirname(await findBinary("kubectl"))),

@@ -21,6 +21,7 @@ import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { LONG } from "../../support/long.ts";
 import { ProductionFiles } from "./production_files.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 const SETUP = await read("docs/tasks/administrator/set-up-server.md");
 const CONNECT = await readSection("docs/tasks/administrator/set-up-server.md", "5. Connect an application");
@@ -348,7 +349,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
 Deno.test("an administrator sets up PostgreSQL with the operator on their machine", async (t) => {
   await using stack = new AsyncDisposableStack();
   const start = async () => {
-    const server = stack.use(await startPostgres(16));
+    const server = stack.use(await startPostgres(16, STOCK));
     await sql(server, blocks(SETUP, "sql")[0]!.replace("…", OPERATOR_PASSWORD));
     return server;
   };
@@ -378,7 +379,7 @@ Deno.test("an administrator sets up PostgreSQL with the operator on their machin
 
 Deno.test("an administrator sets up MySQL with Helm", async (t) => {
   await using stack = new AsyncDisposableStack();
-  const server = stack.use(await startMysql("mysql", ["--log-bin=binlog"])); // This runs the page's SQL, on a stock server.
+  const server = stack.use(await startMysql("mysql", ["--log-bin=binlog"], STOCK)); // This runs the page's SQL, on a stock server.
   await follow(t, stack, {
     engine: "mysql",
     version: server.version,
@@ -394,7 +395,7 @@ Deno.test("an administrator sets up MySQL with Helm", async (t) => {
         CREATE USER ${name}_owner IDENTIFIED BY 'old'; GRANT ALL ON ${name}.* TO ${name}_owner`);
     },
     async second() {
-      const second = stack.use(await startMysql("mariadb"));
+      const second = stack.use(await startMysql("mariadb", [], STOCK));
       await second.sql("CREATE DATABASE twin; GRANT ALL ON twin.* TO edb_operator WITH GRANT OPTION");
       return second.url();
     },

@@ -24,6 +24,7 @@ import { type PostgresServer, startPostgres } from "../support/postgres.ts";
 import { startS3 } from "../support/s3.ts";
 import { inOrder } from "../support/steps.ts";
 import { Reader } from "./reader.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 const SETUP = "docs/tasks/administrator/set-up-server.md";
 const CLASS = "examples/production/class.yaml";
@@ -58,7 +59,7 @@ for (const major of [15, 18] as const) {
     const use = <T extends AsyncDisposable>(started: Promise<T>) => started.then((each) => stack.use(each));
     const [kube, server, s3] = await Promise.all([
       use(startKube()),
-      use(startPostgres(major)),
+      use(startPostgres(major, STOCK)),
       use(startS3()),
     ]);
     await makeCertificates(server.dir);

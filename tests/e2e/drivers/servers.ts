@@ -1,10 +1,11 @@
 /** One server of each engine, with an operator that manages it. */
-import { emptyServer } from "../mysql/support.ts";
 import { newServer, OPERATOR, serveTls } from "../postgres/support.ts";
 import { TestCluster } from "../providers/cluster.ts";
 import { makeCertificates } from "../support/certificates.ts";
+import { startMysql } from "../support/mysql.ts";
 import { runOrThrow } from "../support/process.ts";
 import type { Engine } from "./drivers.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 export interface Server {
   readonly version: string;
@@ -19,11 +20,11 @@ export interface Server {
 /** Returns a server with its package's defaults: TLS is optional on MySQL and MariaDB, and off on PostgreSQL. */
 export async function defaultServer(engine: Engine, stack: AsyncDisposableStack): Promise<Server> {
   if (engine === "postgres") {
-    const server = stack.use(await newServer(18));
+    const server = stack.use(await newServer(18, STOCK));
     await makeCertificates(server.dir);
     return { ...server, url: server.urlOf(OPERATOR), requireTls: () => serveTls(server) };
   }
-  const server = await emptyServer(engine);
+  const server = stack.use(await startMysql(engine, [], STOCK));
   const reload = engine === "mysql"
     ? `SET GLOBAL ssl_ca = '${server.caFile}'; ALTER INSTANCE RELOAD TLS`
     : "FLUSH SSL";

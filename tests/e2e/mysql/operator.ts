@@ -8,11 +8,12 @@ import { installCrd } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { applyAll, type Manifest, parseManifests, renderChart, ROOT } from "../support/helm.ts";
 import { startKube } from "../support/kube.ts";
-import { connect, OPERATOR_PASSWORD } from "../support/mysql.ts";
+import { connect, OPERATOR_PASSWORD, startMysql } from "../support/mysql.ts";
 import { Namespace } from "../support/namespace.ts";
 import { runOrThrow } from "../support/process.ts";
 import { assertRefused } from "../support/refusals.ts";
-import { emptyServer, objectsOn } from "./support.ts";
+import { objectsOn } from "./support.ts";
+import { STOCK } from "../support/server_settings.ts";
 
 const SYSTEM = "externaldatabase-system";
 
@@ -29,9 +30,8 @@ async function write(dir: string, secret: Record<string, string>): Promise<void>
 
 Deno.test("mysql2 needs only the Secret on a TLS-only server", { ignore: !LONG }, async () => {
   await using stack = new AsyncDisposableStack();
-  const server = await emptyServer("mysql");
+  const server = stack.use(await startMysql("mysql", [], STOCK));
   await server.sql("SET GLOBAL require_secure_transport = 1");
-  stack.defer(async () => void await server.sql("SET GLOBAL require_secure_transport = 0"));
   const { version } = server;
   const mysqlExample = parseManifests(
     (await Deno.readTextFile(`${ROOT}examples/mysql.yaml`)).replace('"8"', `"${version}"`),

@@ -104,7 +104,7 @@ Deno.test("a server that cannot host databases is closed until an administrator 
 });
 
 Deno.test("a minor version in which DISCARD ALL resets the role gets a warning until it is upgraded", async () => {
-  await using server = await newServer(16, olderBuild("16.4.0-beta.14"));
+  await using server = await newServer(16, { build: olderBuild("16.4.0-beta.14") });
   await using provider = providerOn(server.urlOf(OPERATOR));
   await sql(
     server,

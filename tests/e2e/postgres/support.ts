@@ -5,7 +5,6 @@
  */
 // @ts-types="@types/pg"
 import pg from "pg";
-import type { Build } from "../../../src/demo/postgres/binaries.ts";
 import {
   createPostgresProvider,
   type PostgresProvider,
@@ -18,10 +17,12 @@ import { CALL, createRequest } from "../../support/provider_calls.ts";
 import {
   cheapVerifier,
   type PostgresMajor,
+  type PostgresOptions,
   type PostgresServer,
   startPostgres,
 } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
+import { USUAL_POSTGRES } from "../support/server_settings.ts";
 
 /** The operator's role on every server; its password needs escaping in a URL. */
 export const OPERATOR = { user: "edb operator", password: "s3cret/?#@%" };
@@ -45,8 +46,8 @@ export function sharedServer(major: PostgresMajor): Promise<PostgresServer> {
 }
 
 /** Starts a dedicated server and creates the operator's role. */
-export async function newServer(major: PostgresMajor, build?: Build): Promise<PostgresServer> {
-  const server = await startPostgres(major, build);
+export async function newServer(major: PostgresMajor, options?: PostgresOptions): Promise<PostgresServer> {
+  const server = await startPostgres(major, options);
   const verifier = cheapVerifier(OPERATOR.password);
   await sql(
     server,
@@ -73,7 +74,11 @@ export async function sql<Row extends object = Record<string, unknown>>(
   text: string,
   part: Parameters<PostgresServer["urlOf"]>[0] = {},
 ): Promise<Row[]> {
-  const client = new pg.Client({ connectionString: server.urlOf(part), connectionTimeoutMillis: 10_000 });
+  const client = new pg.Client({
+    connectionString: server.urlOf(part),
+    connectionTimeoutMillis: 10_000,
+    options: USUAL_POSTGRES,
+  });
   client.on("error", () => {}); // If the server ends the session before the query, that fails too.
   await client.connect();
   try {

@@ -21,6 +21,7 @@ import {
   sharedServer,
   sql,
 } from "./support.ts";
+import { USUAL_POSTGRES } from "../support/server_settings.ts";
 
 export const PASSWORD = "tenant-0123456789";
 
@@ -51,7 +52,7 @@ export function outcome(server: PostgresServer, login: Login, text = "SELECT 1")
 
 /** Runs `text` in a session that stays open. */
 export async function hold(server: PostgresServer, login: Login, text = "SELECT 1") {
-  const client = new pg.Client({ connectionString: server.urlOf(login) });
+  const client = new pg.Client({ connectionString: server.urlOf(login), options: USUAL_POSTGRES });
   client.on("error", () => {}); // The server may end the session.
   await client.connect();
   await client.query(text);

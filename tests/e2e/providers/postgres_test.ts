@@ -10,7 +10,7 @@ import type { Backend } from "./in_process.ts";
 import { runScenarios } from "./suite.ts";
 
 async function setUp(): Promise<Backend> {
-  const [server, another] = [await newServer(16, olderBuild()), await sharedServer(18)];
+  const [server, another] = [await newServer(16, { build: olderBuild() }), await sharedServer(18)];
   const options = { timeoutMs: 8_000 };
   let proxy: FaultProxy<string> | undefined;
   const provider = createPostgresProvider({
