@@ -765,7 +765,7 @@ spec:
                             description: When its last backup began.
                             maxLength: 64
                           problem:
-                            description: Set if a server has a record of the database that the operator cannot read, so that it may not be lost.
+                            description: Set if the operator does not watch the namespace, or cannot read a server's record of the database, which may then not be lost.
                             type: string
                             maxLength: 1024
                         required:

@@ -106,7 +106,7 @@ export const classBackupsStatusSchema = z.object({
     paths: z.array(z.string().max(1024)).max(MAX_PATHS).describe("URLs of the folders with its backups."),
     lastBackupAt: time.describe("When its last backup began."),
     problem: z.string().max(1024).optional().describe(
-      "Set if a server has a record of the database that the operator cannot read, so that it may not be lost.",
+      "Set if the operator does not watch the namespace, or cannot read a server's record of the database, which may then not be lost.",
     ),
   })).max(MAX_UNRECOVERED).describe(
     "The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into a resource with their name, replaced or taken over.",

@@ -219,6 +219,10 @@ function accountGauges(instruments: Instruments, capped: Cap): (accounts: readon
     "externaldatabase_orphans",
     "External databases whose resource no longer exists.",
   );
+  const unwatched = classGauge(
+    "externaldatabase_unwatched_databases",
+    "Databases in namespaces that the operator does not watch, except retained ones.",
+  );
   const recoverable = classGauge(
     "externaldatabase_recoverable_databases",
     "Deleted databases that can still be undeleted.",
@@ -248,6 +252,7 @@ function accountGauges(instruments: Instruments, capped: Cap): (accounts: readon
       period.set(labels, finite(account.periodMs / 1_000));
       absent.inc(labels, finite(account.blockedByBreaker));
       orphans.inc(labels, finite(account.orphans));
+      unwatched.inc(labels, finite(account.unwatched));
       recoverable.inc(labels, finite(account.recoverable));
       blocked.inc(labels, finite(account.blockedPurges));
       retained.inc(labels, finite(account.retained));

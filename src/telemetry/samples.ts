@@ -41,6 +41,7 @@ export interface AccountSample {
   readonly blockedByBreaker: number;
   /** Number of databases whose resource no longer exists. */
   readonly orphans: number;
+  readonly unwatched: number;
   /** Number of databases that are locked until their purge. */
   readonly recoverable: number;
   /** Number of locked databases that are due to be purged, but are kept. */

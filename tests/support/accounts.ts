@@ -57,11 +57,12 @@ export class Accounts {
   }
 
   /** Starts the operator with classes. */
-  start(deps: ProcessDeps = {}): Process {
+  start(deps: ProcessDeps = {}, instance?: string): Process {
     return this.world.start({
       ...deps,
       classes: {
         port: this.classes,
+        instance,
         ownNamespace: OWN_NAMESPACE,
         openBucket: noBuckets,
         createProvider: (request) => this.#provide(request),

@@ -10,13 +10,15 @@ import { CROWDED_OBJECTS } from "../../backups/bucket.ts";
 /** A backup's description, dump, privileges and manifest. */
 const OBJECTS_PER_BACKUP = 4;
 
+const OTHER_PREFIX = "New databases can use another folder. See docs/tasks/administrator/scale-up.md.";
+
 const MONTH_MS = 365 / 12 * 86_400_000;
 
 /** Returns why no backup begins, if the folder has too many objects. */
 export function limitProblem(settings: BackupSettings, objects: number): string | undefined {
   if (objects <= CROWDED_OBJECTS) return undefined;
   return `This cluster's folder in the bucket has over ${CROWDED_OBJECTS} objects. ` +
-    `An administrator must ${keepFewer(settings)}, or remove objects.`;
+    `An administrator must ${keepFewer(settings)}, or remove objects. ${OTHER_PREFIX}`;
 }
 
 /**
@@ -42,7 +44,7 @@ export function limitWarning(
   return `Backups stop when this cluster's folder in the bucket has ${CROWDED_OBJECTS} objects. ` +
     `With ${backups} scheduled backups each, that is enough for ${room} databases, ` +
     "or fewer if they also have requested backups. The class has too many databases for that limit. " +
-    `An administrator must ${keepFewer(settings)}, or lengthen spec.backups.interval.`;
+    `An administrator must ${keepFewer(settings)}, or lengthen spec.backups.interval. ${OTHER_PREFIX}`;
 }
 
 function keepFewer({ monthlyAfterMs }: BackupSettings): string {

@@ -110,8 +110,8 @@ export function backupsStatusOf(
 export function recoveryWarnings(
   { survey, missingClusters: missing, unlistable = [] }: BucketReport,
 ): string[] {
-  const unreadRecords = survey?.unrecovered.flatMap(({ problem }) => problem ?? []) ?? [];
-  return [...clusterWarnings({ ...survey?.concerns, missing, unlistable }), ...unreadRecords.slice(0, 1)]
+  const unchecked = survey?.unrecovered.flatMap(({ problem }) => problem ?? []) ?? [];
+  return [...clusterWarnings({ ...survey?.concerns, missing, unlistable }), ...unchecked.slice(0, 1)]
     .map((each) => oneLine(each));
 }
 

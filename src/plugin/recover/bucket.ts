@@ -111,9 +111,16 @@ function unrecoveredLines(
       `  Its backups in ${paths.join(" and ")} never expire. The other choices are in ${UNCLAIMED_GUIDE}.`,
     ];
   }
+  if (!resources.includes(resource)) {
+    return [
+      heading,
+      "  A resource has its name, but is not in this class. To get the data back and keep its newer rows, " +
+      "follow docs/tasks/administrator/recover.md#if-a-resource-is-in-another-class.",
+    ];
+  }
   // The summary already has that resource, with the commands in its condition.
   const isReported = isLost(resource) || currentCondition(resource, "Synced")?.reason === "DatabaseExists";
-  if (isReported && resources.includes(resource)) return [];
+  if (isReported) return [];
   const inNamespace = { kubectlFlags: [...kubectlFlags, `--namespace=${namespace}`] };
   const restore = kubectlCommand(inNamespace, `edb restore ${name}`);
   return [

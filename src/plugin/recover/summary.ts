@@ -16,7 +16,7 @@ import { kubectlCommand } from "../terminal/shell.ts";
 import { bucketProblems, isBucketChecked, missingClusters, takenOver } from "./bucket.ts";
 import type { ClassSurvey } from "./survey.ts";
 
-const UNDECIDED = "The operator has not checked it yet. Repeat the command.";
+const UNDECIDED = "The operator has not checked it yet. If it watches that namespace, repeat the command.";
 
 /** How many restore points of one resource the summary names. */
 const POINTS_SHOWN = 5;

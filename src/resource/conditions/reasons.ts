@@ -335,7 +335,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   ClassMissing: {
     actionBy: "user",
     means:
-      "The resource's class is missing or invalid. This reason also appears until the operator has listed the classes.",
+      "The resource's class is missing or invalid, or belongs to another operator. This reason also appears until the operator has listed the classes.",
     operator: "Does not create, update or delete the database until the class is available.",
     user:
       "Check `spec.className`, or ask an administrator to create or fix the class. As a last resort, set the `db.my.domain/abandon` annotation to remove a terminating resource and keep the database.",

@@ -79,6 +79,8 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
     classes,
     process: start(),
     start,
+    /** Starts an operator that watches only these namespaces. */
+    startIn: (...namespaces: string[]) => world.start({ ...deps, namespaces }),
     configure,
     setKeys,
     history,

@@ -217,20 +217,28 @@ test("a resource that waits only for another controller's finalizer does not kee
   assertEquals(accounts.names("gold"), []);
 });
 
-test("operators in different namespaces each keep a shared class for their own resources", async ({ accounts, world, classes }) => {
-  classes.apply("gold", GOLD);
-  for (const namespace of ["default", "other", "idle"]) accounts.start({ namespaces: [namespace] });
-  for (const namespace of ["default", "other"]) world.cluster.create(namespace, namespace, IN_GOLD);
-  await world.run(MINUTE);
-  assertEquals(finalizers(accounts).toSorted(), ["in-use.db.my.domain/default", "in-use.db.my.domain/other"]);
-  classes.delete("gold");
-  await world.delete("default");
-  await world.run(MINUTE);
-  assertEquals(finalizers(accounts), ["in-use.db.my.domain/other"]);
-  world.cluster.delete("other", "other");
-  await classGone(accounts);
-  assertEquals(accounts.names("gold"), []);
-});
+const FORMER = ["in-use.db.my.domain/default", "in-use.db.my.domain/unlisted"];
+for (
+  const [name, before, isTerminating, expected] of [
+    ["a cluster-wide operator's finalizer", [CLASS_FINALIZER], false, [CLASS_FINALIZER]],
+    ["the former finalizers", FORMER, false, [CLASS_FINALIZER]],
+    ["the former finalizers of a terminating class", FORMER, true, FORMER],
+  ] as const
+) {
+  test(`an operator with a list of namespaces takes over ${name}`, async ({ accounts, world, classes }) => {
+    await (await ordersInGold(accounts)).stop();
+    const patched = classes.patch("gold", [{ op: "add", path: "/metadata/finalizers", value: before }]);
+    await Promise.all([patched, world.run(1_000)]);
+    if (isTerminating) classes.delete("gold");
+    accounts.start({ namespaces: ["idle", "default"] });
+    await world.run(MINUTE);
+    assertEquals(finalizers(accounts), [...expected]);
+    classes.delete("gold");
+    await world.delete("orders");
+    await classGone(accounts);
+    assertEquals(accounts.names("gold"), []);
+  });
+}
 
 test("deleting both CRDs retains the databases and releases the class", async ({ accounts, world, classes }) => {
   await ordersInGold(accounts);

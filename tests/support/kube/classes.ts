@@ -5,7 +5,7 @@
  */
 
 import type { ClassSpec, ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
-import { IS_DEFAULT_CLASS } from "../../../src/api/constants.ts";
+import { INSTANCE_LABEL, IS_DEFAULT_CLASS } from "../../../src/api/constants.ts";
 import { keyText, type ObjectKey } from "../../../src/api/schema.ts";
 import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import { type Clock, rfc3339 } from "../../../src/util/clock.ts";
@@ -87,6 +87,13 @@ export class FakeClasses implements ClassesPort {
       spec,
       status: before?.status ?? {},
     }, "user");
+  }
+
+  /** Gives a class to the operator with this instance name, or to the unnamed one. */
+  assign(name: string, instance: string | undefined): void {
+    const before = this.get(name)!;
+    const labels = instance === undefined ? {} : { [INSTANCE_LABEL]: instance };
+    this.#classes.put({ ...before, metadata: { ...before.metadata, labels } }, "user");
   }
 
   get(name: string): ExternalDatabaseClass | undefined {

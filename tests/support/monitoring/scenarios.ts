@@ -353,6 +353,17 @@ export const SCENARIOS: readonly Scenario[] = [
     minute: at(10, ({ world }) => world.cluster.vanish("default", "db-001")),
   },
   {
+    name: "a namespace with a database is no longer watched",
+    fires: ["ExternalDatabaseNamespaceUnwatched"],
+    minutes: 30,
+    deps: () => ({ namespaces: ["other"] }),
+    minute: at(1, async ({ world }) => {
+      const earlier = world.start();
+      await fleet(world, 1);
+      await earlier.stop();
+    }),
+  },
+  {
     name: "another login's session blocks a purge",
     fires: ["ExternalDatabasePurgeBlocked"],
     minutes: 60,

@@ -133,9 +133,12 @@ Deno.test("Conflicting or incomplete flags are rejected", async () => {
       ["--cloud-url http://x", "--provider http"],
       ["--provider simulated --cloud-token-file x", "--provider http"],
       ["--lease-namespace x", "--leader-elect"],
+      ["--instance b", "--namespace"],
+      ["--instance b --namespace x --provider simulated", "--provider"],
       ["--tls-key-file x", "--tls-cert-file"],
     ] as const
   ) assertStringIncludes(await usage(`start ${flags}`), missing);
+  assertEquals((await start("--instance b --namespace x")).instance, "b");
   assertEquals((await start("--lease-namespace x --leader-elect")).leaseNamespace, "x");
 });
 

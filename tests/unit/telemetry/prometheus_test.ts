@@ -15,6 +15,7 @@ const account: AccountSample = {
   periodMs: 300_000,
   blockedByBreaker: 4,
   orphans: 2,
+  unwatched: 0,
   recoverable: 3,
   blockedPurges: 1,
   retained: 4,
