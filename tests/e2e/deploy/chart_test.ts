@@ -286,7 +286,7 @@ Deno.test("the chart works as a dependency with a condition, global values and a
 
   const objects = await render("my_DB.enabled=true,global.region=eu");
   assertEquals(findKind(objects, "Deployment").metadata.name, "platform-my-db");
-  // The guides use these names, which also keep Helm from installing a second operator.
+  // The guides use these names.
   const clusterNames = (all: Manifest[]) =>
     all.filter(({ metadata }) => !metadata.namespace).map(({ metadata }) => metadata.name);
   assertEquals(clusterNames(objects), clusterNames(await renderChart()));
@@ -295,6 +295,8 @@ Deno.test("the chart works as a dependency with a condition, global values and a
 /** Invalid arguments of `--set`, and the value that the error must name. */
 const INVALID_VALUES = {
   "provider=azure": "provider",
+  "operator.instance=second": "namespaces",
+  "operator.instance=second,namespaces={a},provider=simulated,replicas=1": "provider",
   "replica=2": "replica",
   "replicas=many": "replicas",
   "allowNet={db.cloud.example}": "allowNet",

@@ -182,20 +182,6 @@ Deno.test("installing with Helm", async (t) => {
       assertEquals(await hasOldColumn(), revision === "1");
     }
   }, { ignore: !LONG });
-  await step("a second release is refused unless it is limited to namespaces", async () => {
-    const install = [
-      "install",
-      "second",
-      CHART,
-      "-n=elsewhere",
-      "--set=crds.install=false,access.create=false",
-    ];
-    const { code, stderr } = await helm([...install, "--set=jobs.namespace=second-jobs"], kube);
-    assert(code !== 0);
-    assertMatch(stderr, /ClusterRole.*externaldatabase-operator.*ownership/s);
-    await succeeds(helm([...install, "--set=namespaces={team-a}"], kube));
-    await succeeds(helm(["uninstall", "second", "-n=elsewhere"], kube));
-  }, { ignore: !LONG });
   await step("uninstalling keeps the CRDs, resources and finalizers", async () => {
     await succeeds(release("uninstall"));
     assert(!(await admin.ok("get deployments,clusterroles -A -o name")).includes(NAME));

@@ -7,6 +7,7 @@ import type { AccountSample } from "../../../src/telemetry/samples.ts";
 import { metricNames, readAlerts, readPanelQueries } from "../../support/monitoring/rules.ts";
 import { runScenario, SCENARIOS } from "../../support/monitoring/scenarios.ts";
 import { OTHER_PROGRAM } from "../../support/monitoring/series.ts";
+import { findKind, type Manifest, renderChart } from "../support/helm.ts";
 import { ALERT_METRICS, assertFired, assertQueries, forAnHour } from "../support/promtool.ts";
 
 const rules = await readAlerts();
@@ -114,4 +115,22 @@ Deno.test("the panels of standard metrics show a program that identifies itself 
   const checks = panels.filter((query) => /\b(process|deno|rest_client)_/.test(query))
     .map((query) => ({ expr: `absent(${query})`, eval_time: "10m", exp_samples: [] }));
   await assertQueries([{ series, values: "1+0x10" }], checks);
+});
+
+Deno.test("one release's metrics do not hide that another is down", async () => {
+  const checks = [];
+  for (const name of ["up", "down"]) {
+    const objects = await renderChart(
+      `--set=fullnameOverride=${name},namespaces={a},serviceMonitor.enabled=true,prometheusRule.enabled=true`,
+    );
+    const { expr } = findKind(objects, "PrometheusRule").spec.groups[0].rules
+      .find(({ alert }: Manifest) => alert === "ExternalDatabaseOperatorDown");
+    checks.push({
+      expr: `count(${expr})`,
+      eval_time: "5m",
+      exp_samples: name === "up" ? [] : [{ labels: "{}", value: 1 }],
+    });
+  }
+  const series = 'leader_election_master_status{name="externaldatabase",job="up"}';
+  await assertQueries([{ series, values: "1+0x9" }], checks);
 });
