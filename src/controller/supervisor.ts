@@ -67,6 +67,9 @@ export interface SupervisorOptions extends
 
 /** Interval between checks for idle actors, in milliseconds. */
 const SWEEP_MS = 5_000;
+
+/** How far the wall clock can move against the monotonic clock before all actors are woken, in milliseconds. */
+const CLOCK_JUMP_MS = 60_000;
 /** Interval between checks for busy actors during shutdown, in milliseconds. */
 const DRAIN_STEP_MS = 20;
 const MAX_TOMBSTONES = 10_000;
@@ -250,13 +253,18 @@ export class Supervisor {
    */
   async sweep(signal: AbortSignal): Promise<void> {
     const { clock, hibernateAfterMs = SWEEP_MS } = this.#o;
+    let wallOffset = clock.now() - clock.monotonic();
     while (!signal.aborted) {
       await pause(clock, SWEEP_MS, signal);
       if (signal.aborted) return;
       this.#o.observer.onSweep();
       const now = clock.monotonic();
+      // Timers miss a suspended machine or a corrected clock, so each actor must compute its deadlines again.
+      const hasJumped = Math.abs(clock.now() - now - wallOffset) > CLOCK_JUMP_MS;
+      if (hasJumped) wallOffset = clock.now() - now;
       for (const runner of this.#runners.values()) {
-        if (runner.hibernating) runner.wakeIfUnread(now);
+        if (hasJumped) runner.resync();
+        else if (runner.hibernating) runner.wakeIfUnread(now);
         else runner.hibernate(hibernateAfterMs);
       }
     }

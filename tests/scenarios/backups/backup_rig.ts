@@ -113,8 +113,6 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
     /** Moves the wall clock, and waits for what becomes due and for the sweep after that. */
     skip(ms: number): Promise<void> {
       world.clock.jumpWall(ms);
-      // The actors' timers are monotonic.
-      for (const runner of world.processes[0]!.operator.supervisor.runners) runner.resync();
       return world.run(2 * SWEEP);
     },
     /** Waits until scheduled work of this kind is in a phase. */

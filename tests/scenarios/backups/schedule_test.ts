@@ -234,3 +234,22 @@ backupTest("a move is followed by one backup, even if the clock was set back a l
   await rig.world.run(SWEEP);
   assertEquals(rig.stored().length, 2);
 });
+
+backupTest("a hibernating actor takes its backup soon after the machine was suspended", {}, async (rig) => {
+  const { world } = rig;
+  await rig.backedUp();
+  await world.run(SWEEP);
+  const [runner] = rig.process.operator.supervisor.runners;
+  assertEquals(runner!.hibernating, true);
+  world.clock.jumpWall(3 * DAY);
+  await world.run(MINUTE);
+  assertEquals([rig.stored().length, runner!.hibernating], [2, true]);
+});
+
+backupTest("a backup follows soon after a clock that was ahead is corrected", {}, async (rig) => {
+  await rig.backedUp();
+  await rig.world.run(SWEEP);
+  rig.world.clock.jumpWall(-3 * DAY);
+  await rig.world.run(MINUTE);
+  assertEquals(rig.stored().length, 2);
+});
