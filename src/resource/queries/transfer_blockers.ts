@@ -20,7 +20,7 @@ import {
   type TransferKind,
 } from "../../api/transfer.ts";
 import type { TransferRequest } from "../../api/transfer_request.ts";
-import { LONG_AGO, NOW } from "../../util/clock.ts";
+import { LONG_AGO, NOW, rfc3339 } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import type { Context } from "../context.ts";
@@ -89,8 +89,10 @@ function hasExpired({ view, backoff }: Context, request: TransferRequest): boole
   return Math.abs(view.wallNow - Date.parse(request.time)) >= REQUEST_EXPIRY_MS;
 }
 
-function expiryMessage({ backoff }: Context, time: string): string {
-  const cause = backoff.answerFailure?.message ?? "If you have just made it, correct your computer's clock.";
+function expiryMessage({ backoff, view }: Context, time: string): string {
+  const cause = backoff.answerFailure?.message ??
+    `The operator's clock shows ${rfc3339(view.wallNow)}. If you have just made the request, ` +
+      "correct your computer's clock, or ask an administrator to correct the operator's.";
   const lifetime = formatDuration(REQUEST_EXPIRY_MS);
   return `The request from ${time} has expired, because a request lasts ${lifetime}. ${cause}`;
 }

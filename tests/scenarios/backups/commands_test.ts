@@ -143,3 +143,11 @@ backupTest(
     assertEquals(rig.stored().filter((id) => !taken.includes(id)).length, 9);
   },
 );
+
+backupTest("a request that a wrong clock has expired is refused with both times", {}, async (rig) => {
+  await rig.backedUp();
+  rig.world.processes[0]!.clock.skewMs = 120 * MINUTE;
+  const { message } = await assertRejects(() => runPlugin(rig.world, backup, "orders"), Error);
+  const [requested, seen] = message.match(/\d{4}-[\d-]+T[\d:.]+Z/g)!.map(Date.parse);
+  assertEquals(Math.round((seen! - requested!) / MINUTE), 120);
+});

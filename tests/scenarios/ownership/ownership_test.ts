@@ -343,6 +343,11 @@ Deno.test("a cloned cluster with its own --cluster-id reports conflicts and chan
     await world.run(2 * POLL_INTERVAL);
     assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
     assert(world.get(names[0]!) !== undefined, "the deletion must be blocked");
+    // With the original's --cluster-id, the operator would delete the original's database.
+    const named = [TAG.cluster, TAG.uid, "--cluster-id"].filter((each) =>
+      world.message(names[0]!).includes(each)
+    );
+    assertEquals(named, [TAG.cluster]);
   }));
 
 Deno.test("a resource with no ID records the original, reports an older copy and creates nothing", () =>
