@@ -4,10 +4,12 @@
  * @module
  */
 import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { ORIGINS } from "../../support/origins.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { followSkipAdvice, idsToSkip, removeSkip, skipping } from "../../support/skips.ts";
+import { Server } from "../../support/transfers/servers.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { exitsWith, follow, type LossRig, lossTest } from "./loss_rig.ts";
 
@@ -158,6 +160,51 @@ for (const [how, answer] of Object.entries(ANSWERS)) {
       await exitsWith(0, rig);
     },
   );
+}
+
+/** Replaces `orders`, whose server is lost, while its class lacks the bucket. */
+async function startEmptyInSameCluster({ world, classes, create }: LossRig): Promise<void> {
+  const { spec } = classes.get("gold")!;
+  classes.apply("gold", { ...spec, backups: undefined }, { isDefault: true });
+  world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: world.get("orders")!.metadata.uid });
+  await world.run(SWEEP);
+  await world.delete("orders");
+  create();
+  await world.available("orders");
+  classes.apply("gold", spec, { isDefault: true });
+  await world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
+}
+
+/** How `orders` starts empty for the second time, and what then happens between two restores of its first backup. */
+const REPEATS: Record<string, readonly [(rig: LossRig) => Promise<void>, (rig: LossRig) => unknown]> = {
+  "into the same database": [startEmptyInSameCluster, () => {}],
+  "after the server is lost": [startEmptyInSameCluster, (rig) => rig.lose()],
+  "after the cluster is lost": [startEmptyAndReport, async (rig) => {
+    rig.server(rig.status().providerId!).lose();
+    rig.loseAll();
+    await rig.waits();
+  }],
+};
+for (const [when, [startEmpty, happen]] of Object.entries(REPEATS)) {
+  lossTest(`a second restore ${when} leaves another lost database undecided`, async (rig, backup) => {
+    const { world, jobs } = rig;
+    await startEmptyAndReport(rig);
+    await rig.ask({ kind: "Backup" });
+    const other = rig.status().providerId!;
+    rig.server(other).lose();
+    await startEmpty(rig);
+    rig.transfers.servers.all.push(new Server("d", world.clock));
+    jobs.fate = () => [rig.status().internal?.scheduledTransfer ? "fails" : "succeeds", 2_000];
+    const restoreAndCheck = async () => {
+      await runPlugin(world, restore, `orders --from=backup/${backup} --yes`);
+      await world.run(SWEEP);
+      assertEquals([world.condition("orders", "Synced"), unrecovered(rig)], ["False/DatabaseExists", 1]);
+      assertStringIncludes(world.message("orders"), other);
+    };
+    await restoreAndCheck();
+    await happen(rig);
+    await restoreAndCheck();
+  });
 }
 
 skipTest(
