@@ -1,6 +1,7 @@
 /** What the PostgreSQL provider backs up, what its trials find, and what its restores bring back. @module */
 import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
+import { blockWith } from "../../docs/support.ts";
 import { ALTERNATE, READER, WRITER } from "../../support/logins.ts";
 import { CALL, failure, waitFor } from "../../support/provider_calls.ts";
 import { newCopy } from "../postgres/copies.ts";
@@ -19,7 +20,7 @@ import {
 } from "../postgres/support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
 import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
-import { findings, fixIn, REPAIRS } from "../support/managed.ts";
+import { cureFor, findings, fixIn, REPAIRS } from "../support/managed.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
 import { assertRefused } from "../support/refusals.ts";
@@ -160,6 +161,56 @@ withLive("unreadable tables are refused, and the guide hands over their schema",
   await db.restoreBackup(await db.backUp());
   assertEquals(await db.sql('TABLE "Audit".t1'), [{ id: 7 }]);
 }, [15, 18]);
+
+onSharedServer(
+  "a tool's table that the team may read is backed up, and a restore gives it to the team",
+  async (server, provider) => {
+    await using stack = new AsyncDisposableStack();
+    stack.defer(async () => void await sql(server, "DROP ROLE IF EXISTS monitor"));
+    const db = stack.use(backingUp(server, provider, await newTenant(server, provider)));
+    const [tool, reader] = [{ ...db.login, user: "monitor" }, await db.addLogin(READER)];
+    await db.admin(`CREATE ROLE monitor LOGIN PASSWORD '${PASSWORD}'; GRANT ALL ON SCHEMA public TO monitor;
+      GRANT CONNECT ON DATABASE ${tool.database} TO monitor`);
+    const assertOnlyWriter = async (writer: typeof tool) => {
+      for (const login of [tool, db.login]) {
+        const expected = login === writer ? "ok" : "42501";
+        assertEquals(await outcome(server, login, "INSERT INTO heartbeat DEFAULT VALUES"), expected);
+      }
+      assertEquals(await outcome(server, reader, "TABLE heartbeat"), "42501");
+    };
+    const installAndBackUp = async () => {
+      await sql(server, "CREATE TABLE heartbeat (id serial)", tool);
+      const { message } = await failure(db.backUp());
+      await paste(server, await cureFor(message, "GRANT SELECT ON public.heartbeat"), tool);
+      await assertOnlyWriter(tool);
+      return await db.backUp();
+    };
+
+    await db.restoreBackup(await installAndBackUp());
+    assertEquals(await db.sql("TABLE heartbeat"), [{ id: 1 }]);
+    await assertOnlyWriter(db.login);
+    await db.admin("DROP TABLE public.heartbeat");
+    await installAndBackUp();
+  },
+  [15, 18],
+);
+
+withLive("the team gives its users their rights on a table that was handed over", async (db, server) => {
+  const users = [await db.addLogin(READER), await db.addLogin(WRITER)];
+  const outcomes = (text: string) => Promise.all(users.map((user) => outcome(server, user, text)));
+  await db.admin("CREATE TABLE invoices (id serial)");
+  await pasteCure(server, `${REPAIRS}#another-role-owns-the-database`, db.login, "DO $$");
+  assertEquals(await outcomes("TABLE invoices"), ["42501", "42501"]);
+
+  const defaults = await runOrThrow("psql", ["-Xc", "\\ddp", server.urlOf(db.login)]);
+  for (const db_ro_orders of new Set(defaults.match(/\bdb_r[ow]_\w+/g))) {
+    await db.sql(
+      await blockWith("docs/tasks/developer/users-and-passwords.md", "db_ro_orders", { db_ro_orders }),
+    );
+  }
+  assertEquals(await outcomes("TABLE invoices"), ["ok", "ok"]);
+  assertEquals(await outcomes("BEGIN READ WRITE; INSERT INTO invoices DEFAULT VALUES"), ["42501", "ok"]);
+});
 
 withLive(
   "the guide cures each unreadable object, and opens no schema of an administrator",

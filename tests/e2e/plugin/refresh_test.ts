@@ -3,14 +3,14 @@ import { cp } from "node:fs/promises";
 import { dirname } from "node:path";
 import { assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { shellEnv, startShell } from "../../docs/run.ts";
-import { read, ROOT } from "../../docs/support.ts";
+import { blockWith, read, ROOT } from "../../docs/support.ts";
 import { client } from "../deploy/support.ts";
 import { isSleeping, startRig } from "../move/rig.ts";
-import { leftovers, sql } from "../postgres/support.ts";
+import { leftovers, OPERATOR, sql } from "../postgres/support.ts";
 import { accountKubeconfig } from "../support/account.ts";
 import { succeeds } from "../support/helm.ts";
 import { Namespace, until } from "../support/namespace.ts";
-import { CUSTOMERS, GRANT, SCRUBBED } from "../support/pipelines.ts";
+import { CUSTOMERS, GRANT, PIPELINES, SCRUBBED } from "../support/pipelines.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 
@@ -49,7 +49,7 @@ Deno.test("the nightly refresh leaves staging with its old data or a fully scrub
   const startRefresh = () =>
     startShell("bash refresh/refresh.sh; echo SUCCEEDED", { directory, env: inStaging });
 
-  await production.provision("orders", { className: "shared", version: "15" });
+  await production.provision("orders", { className: "shared", version: "18" });
   // Each check uses the first URI, so it also shows that staging has kept its Secret.
   const productionUri = (await production.secret("orders-connection"))!.uri!;
   const stagingUri = (await staging.secret("orders-staging-connection"))!.uri!;
@@ -110,9 +110,38 @@ Deno.test("the nightly refresh leaves staging with its old data or a fully scrub
     });
   }
 
-  await step("the next night succeeds", async () => {
-    await succeeds(refresh());
+  await step("a policy that names a role stops the refresh", async () => {
+    await sql(server, "CREATE ROLE analyst");
+    await query(productionUri, "CREATE POLICY named ON customers TO analyst USING (true)");
+    const { code, stderr } = await refresh();
+    assertEquals([code, stderr.includes("named")], [1, true], stderr);
+    await assertStagingHas("old");
+    await query(productionUri, "DROP POLICY named ON customers");
+  });
+
+  await step("the next night succeeds, with production's timeout, path and forced row security", async () => {
+    await sql(server, `ALTER ROLE "${OPERATOR.user}" BYPASSRLS`);
+    const { database } = (await production.secret("orders-connection"))!;
+    await query(
+      productionUri,
+      `CREATE SCHEMA shop; ALTER TABLE customers SET SCHEMA shop;
+      ALTER TABLE shop.customers ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+      CREATE POLICY everyone ON shop.customers USING (true);
+      CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+      CREATE CONSTRAINT TRIGGER audit AFTER UPDATE ON shop.customers INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION audit();
+      ALTER DATABASE ${database} SET search_path = shop, public; ALTER DATABASE ${database} SET statement_timeout = '1min';
+      ALTER DATABASE ${database} SET transaction_timeout = '1min'`,
+    );
+    const orders_staging = (await staging.secret("orders-staging-connection"))!.database!;
+    await query(stagingUri, await blockWith(PIPELINES, "SET search_path", { orders_staging }));
+
+    const hasNoTimeout =
+      "DO $$ BEGIN ASSERT current_setting('statement_timeout') = '0' AND current_setting('transaction_timeout') = '0'; END $$;";
+    await succeeds(
+      refresh((await blockWith(PIPELINES, "NO FORCE")).replace(/^--.*/m, () => SCRUB + hasNoTimeout)),
+    );
     await assertStagingHas(SCRUBBED);
+    assertEquals(await query(stagingUri, "SELECT row_security_active('customers')"), "t");
   });
 
   await step("a run waits for the restore of one that was killed, and then makes its own copy", async () => {

@@ -7,8 +7,17 @@ import { enable, READER } from "../../support/logins.ts";
 import { CALL, failure, listAll } from "../../support/provider_calls.ts";
 import { runDocumented } from "../providers/users.ts";
 import { assertRefused } from "../support/refusals.ts";
-import { leftovers, MAJORS, OPERATOR, providerOn, requestFor, sharedServer, sql } from "./support.ts";
-import { hold } from "./tenants.ts";
+import {
+  leftovers,
+  MAJORS,
+  newServer,
+  OPERATOR,
+  providerOn,
+  requestFor,
+  sharedServer,
+  sql,
+} from "./support.ts";
+import { hold, outcome } from "./tenants.ts";
 
 const password = "tenant-0123456789";
 const tenantOf = ({ access }: Database) => ({ user: access!.username, database: access!.database, password });
@@ -66,6 +75,23 @@ Deno.test("hostile and untrusted extensions change nothing, even if the operator
   }]);
   await provider.delete(made.id, CALL);
   assertEquals(await leftovers(server), []);
+});
+
+Deno.test("a tool's reset drops a superuser's extension unnoticed, and can drop the database for good", async () => {
+  await using server = await newServer(18);
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  const made = await provider.create(requestFor(server, { password }), CALL);
+  const tenant = tenantOf(made);
+  await sql(server, "CREATE EXTENSION pageinspect", { database: tenant.database });
+  await provider.update(made.id, { extensions: ["pageinspect"] }, CALL);
+
+  await sql(server, "DROP SCHEMA public CASCADE; CREATE SCHEMA public", tenant);
+  assertEquals(await outcome(server, tenant, "CREATE EXTENSION IF NOT EXISTS pageinspect"), "42501");
+  assertEquals((await listAll(provider)).items[0]!.configuration?.extensions, ["pageinspect", "plpgsql"]);
+
+  const outside = { ...tenant, database: "postgres" };
+  await sql(server, `DROP DATABASE ${tenant.database}`, outside);
+  assertEquals(await outcome(server, outside, `CREATE DATABASE ${tenant.database}`), "42501");
 });
 
 Deno.test("a template supplies untrusted extensions, and its name injects nothing", async () => {

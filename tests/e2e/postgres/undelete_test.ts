@@ -290,6 +290,8 @@ onSharedServer(
       const body of [
         "event_trigger LANGUAGE plpgsql AS 'BEGIN END'",
         "boolean LANGUAGE internal AS 'pg_reload_conf'",
+        "SETOF text LANGUAGE sql SECURITY DEFINER AS 'SELECT passwd FROM pg_shadow'",
+        "text SECURITY DEFINER RETURN (SELECT min(rolpassword) FROM pg_authid)",
       ]
     ) {
       await sql(server, `CREATE FUNCTION powerful() RETURNS ${body}`, { database });

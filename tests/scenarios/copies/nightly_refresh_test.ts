@@ -6,6 +6,7 @@
 import { assert, assertEquals } from "@std/assert";
 import INCOMING from "../../../examples/pipelines/refresh/incoming.yaml" with { type: "text" };
 import STAGING from "../../../examples/pipelines/staging.yaml" with { type: "text" };
+import { TAG } from "../../../src/api/constants.ts";
 import { reconcile } from "../../../src/plugin/commands/requests.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { HOUR, MINUTE, provision } from "../../support/fleet.ts";
@@ -22,6 +23,20 @@ function policiesIn(manifest: string) {
   const fields = manifest.matchAll(/^ {2}(\w+Policy|recoveryWindow): (\w+)$/gm);
   return Object.fromEntries(fields.map(([, name, value]) => [name, value]));
 }
+
+Deno.test("one copy stays after three nights of scrubbing in production's namespace", () =>
+  inWorld({ undelete: true }, async (world) => {
+    const { copy } = await setUp(world);
+    for (let night = 1; night <= 3; night++) {
+      if (night > 1) await world.delete("clean");
+      copy("work", policiesIn(INCOMING));
+      await runPlugin(world, reconcile, "work --timeout=2h");
+      copy("clean", { ...policiesIn(INCOMING), restoreFrom: { database: { name: "work" } } });
+      await runPlugin(world, reconcile, "clean --timeout=2h");
+      await world.delete("work");
+    }
+    assertEquals(world.cloud.databases().map(({ tags }) => tags[TAG.crName]), ["source", "clean"]);
+  }));
 
 Deno.test("nothing piles up in thirty nightly refreshes of staging", () =>
   inWorld({ undelete: true }, async (world) => {

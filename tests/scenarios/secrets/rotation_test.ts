@@ -4,6 +4,7 @@
  * @module
  */
 import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
+import { SECRET_ANNOTATION } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { detailOf } from "../../../src/dashboard/server/operator/detail.ts";
 import { KubeError } from "../../../src/kube/port.ts";
@@ -70,6 +71,28 @@ loginsTest(
     await disrupt(4 * HOUR + 57 * MINUTE);
     assertEquals([rig.secret(), rig.works(current)], [current, true]);
     await rig.rotated(3 * MINUTE);
+  },
+);
+
+loginsTest(
+  "removing a publication time that lies in the future restarts the overlap and the interval",
+  { rotation: ROTATION },
+  async (rig, world) => {
+    world.clock.jumpWall(1_000 * HOUR);
+    const previous = await rig.rotated(MINUTE);
+    await world.run(MINUTE);
+    const current = rig.secret();
+    world.clock.jumpWall(-1_000 * HOUR);
+    await world.run(7 * HOUR);
+    assertEquals([rig.secret(), rig.works(previous)], [current, true]);
+
+    const path = `/metadata/annotations/${SECRET_ANNOTATION.publishedAt.replace("/", "~1")}`;
+    world.secrets.store.patch({ namespace: "default", name: MAIN }, [{ op: "remove", path }], "user");
+    await world.run(59 * MINUTE);
+    assert(rig.works(previous));
+    await world.run(2 * MINUTE);
+    assertEquals([rig.secret(), rig.works(current), rig.works(previous)], [current, true, false]);
+    await rig.rotated(5 * HOUR);
   },
 );
 
