@@ -76,6 +76,8 @@ export interface Bucket {
   streamerEnv(task: StreamTask): Promise<Readonly<Record<string, string>>>;
   /** Returns a warning if the last streamer's keys expire before a Job's deadline. */
   warning(): string | undefined;
+  /** Returns how far the operator's clock was ahead of the bucket's at the last response, if the bucket has a clock. */
+  clockLeadMs?(): number | undefined;
   /** Closes idle connections. */
   close(): void;
 }

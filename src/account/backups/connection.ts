@@ -25,13 +25,15 @@ import { guardedBucket } from "./guarded_bucket.ts";
 import { type Lane, type ReadQueue, readQueues } from "./read_queue.ts";
 import { ResourceReader } from "./resource_reader.ts";
 import { type BucketSurvey, missingClusters, survey } from "./survey.ts";
-import { sweep, type SweepOptions } from "./sweep.ts";
+import { clockProblem, sweep, type SweepOptions } from "./sweep.ts";
 
 /** The object in the cluster's folder that tests the permissions. No namespace can have its name. */
 const PROBE = "_probe.age";
 /** A list of the whole bucket costs one request for every 1,000 objects. */
 const LIST_INTERVAL_MS = 3_600_000;
 const RETRY_BASE_MS = 2_000;
+/** The time between sweeps while both writes and removals fail. */
+const SWEEP_RETRY_MS = 900_000;
 /** How often and how long a round checks whether the resources and the servers' databases are known. */
 const INFORMED_MS = { step: 500, limit: 10_000 } as const;
 
@@ -91,6 +93,8 @@ export class BucketConnection {
   #mayDelete = false;
   /** Whether the last round ended with a `problem`. */
   #isBackingOff = false;
+  /** When a sweep last failed, in monotonic milliseconds. */
+  #sweepFailedAt: number = LONG_AGO;
 
   constructor(
     private readonly options: ConnectionOptions,
@@ -139,6 +143,7 @@ export class BucketConnection {
   /** Begins a round soon that lists the whole bucket. */
   requestList(): void {
     this.#due = { ...this.#due, at: LONG_AGO };
+    this.#sweepFailedAt = LONG_AGO;
     this.#trigger.request();
   }
 
@@ -181,7 +186,9 @@ export class BucketConnection {
     this.checkedAt = at;
     onChecked();
 
-    if (catalog !== undefined && this.isTested) {
+    // Sweep even if writes fail, because a full bucket refuses them until expired backups are removed.
+    const hasJustFailed = clock.monotonic() - this.#sweepFailedAt < SWEEP_RETRY_MS;
+    if (catalog !== undefined && (this.isTested || !hasJustFailed)) {
       await this.owner.announcing(() => this.#sweep(catalog, isInformed));
     }
     return isInformed && this.problem === undefined && this.othersProblem === undefined;
@@ -314,11 +321,14 @@ export class BucketConnection {
       if (isInformed && settings !== undefined) {
         await sweep(this.options, catalog, settings, require, this.signal);
       }
-      if (!this.#mayDelete) await catalog.bucket.delete(`${catalog.cluster}/${PROBE}`, this.signal);
-      this.#mayDelete = true;
+      if (this.isTested && !this.#mayDelete) {
+        await catalog.bucket.delete(`${catalog.cluster}/${PROBE}`, this.signal);
+        this.#mayDelete = true;
+      }
       // If the sweep was skipped, this round does not show that expired backups can be removed again.
-      if (isInformed) this.expiryProblem = undefined;
+      if (isInformed) this.expiryProblem = clockProblem(catalog);
     } catch (error) {
+      this.#sweepFailedAt = this.options.clock.monotonic();
       this.expiryProblem = sentence(messageOf(error));
       this.#warn("Cannot remove expired backups", error);
     }

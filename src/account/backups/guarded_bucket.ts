@@ -67,6 +67,7 @@ export function guardedBucket(bucket: Bucket, cluster: string, clock: Clock, fen
       return await bucket.streamerEnv(task);
     },
     warning: () => bucket.warning(),
+    clockLeadMs: () => bucket.clockLeadMs?.(),
     close: () => bucket.close(),
   };
 }

@@ -20,6 +20,9 @@ import type { AccountResources } from "../resources.ts";
 import type { ClassScope } from "../scope.ts";
 import { expiryOf, isInUse } from "./expiry.ts";
 
+/** How far the operator's clock may be ahead of the bucket's, and so how early a backup can expire. */
+const MAX_CLOCK_LEAD_MS = 3_600_000;
+
 /** What a sweep consults. */
 export interface SweepOptions {
   readonly clock: Clock;
@@ -56,7 +59,7 @@ export async function sweep(
     // A series without backups is still read, because it can have a marker to remove.
     const mayExpire = database !== undefined ||
       series.some((each) => catalog.has(each, END_MARKER) || each.lastBackupAt === undefined);
-    return expiryOf({
+    const expiry = expiryOf({
       series: mayExpire && require(series) ? series : [],
       // A folder that was not fully listed may have backups too.
       hasBackupsElsewhere: !catalog.isFullyListed ||
@@ -69,6 +72,8 @@ export async function sweep(
       settings,
       now: clock.now(),
     });
+    // Leftovers and markers do not go by age, so a wrong clock does not hold them back.
+    return clockProblem(catalog) === undefined ? expiry : { ...expiry, backups: [] };
   };
 
   for (const databaseKey of new Set(catalog.all.map((series) => series.databaseKey))) {
@@ -100,6 +105,13 @@ export async function sweep(
       if (catalog.has(series, file) && !await catalog.isNewer(key, signal)) await catalog.delete(key, signal);
     }
   }
+}
+
+/** Returns the cause and the fix if the operator's clock may make new backups seem expired. */
+export function clockProblem({ bucket }: BackupCatalog): string | undefined {
+  if ((bucket.clockLeadMs?.() ?? 0) <= MAX_CLOCK_LEAD_MS) return undefined;
+  return "The operator's clock is over an hour ahead of the bucket's. " +
+    "An administrator must correct the clock of the operator's node, or of the S3 server.";
 }
 
 /** Returns the IDs of the databases whose data a server was seen to have, by their key in the bucket. */

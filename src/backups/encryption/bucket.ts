@@ -56,6 +56,7 @@ export async function openEncryptedBucket(
       return { STREAM_CONFIG: JSON.stringify(config) };
     },
     warning: () => role?.warning,
+    clockLeadMs: () => store.clockLeadMs?.(),
     close: () => store.close(),
   };
 }

@@ -138,6 +138,11 @@ export class S3Store implements ObjectStore {
     }
   }
 
+  /** The SDK takes this offset from each response's `Date` header. It signs with it, so S3 accepts a wrong clock. */
+  clockLeadMs(): number {
+    return -this.#client.config.systemClockOffset;
+  }
+
   close(): void {
     this.#client.destroy();
   }

@@ -23,6 +23,7 @@ export interface ObjectStore {
   upload(key: string, body: ReadableStream<Uint8Array>, maxBytes: number): Promise<void>;
   delete(key: string, signal: AbortSignal): Promise<void>;
   abortUploads(folder: string, signal: AbortSignal): Promise<void>;
+  clockLeadMs?(): number;
   close(): void;
 }
 

@@ -102,12 +102,49 @@ export function expiryTimes(
   const unreplaced = new Set(keepsLast ? keptUntilTrial(sorted, retention) : []);
   const monthly = monthlyBackups(backups, retention);
   const final = finalBackup(sorted, retention);
+  const afterGaps = keptAfterGaps(backups, retention);
   return new Map(sorted.map((backup) => {
     if (kept.has(backup) || unreplaced.has(backup)) return [backup, NEVER];
     if (backup === final) return [backup, Date.parse(backup.dataTime) + keepMs];
+    if (surplus.includes(backup)) return [backup, LONG_AGO];
     const lifeMs = monthly.has(backup) ? keepMs : monthlyAfterMs;
-    return [backup, surplus.includes(backup) ? LONG_AGO : Date.parse(backup.dataTime) + lifeMs];
+    return [backup, Math.max(Date.parse(backup.dataTime) + lifeMs, afterGaps.get(backup) ?? LONG_AGO)];
   }));
+}
+
+/**
+ * Returns until when the last good backups from before each *gap* stay. A gap is over two intervals between backups.
+ *
+ * Suppose that the backups of `orders` stopped three weeks ago. Someone deletes rows, and repairs the backups in order
+ * to restore. The first new backup has the damage, and all the others are older than `keep`.
+ */
+export function keptAfterGaps(backups: readonly Backup[], retention: Retention): Map<Backup, number> {
+  const { now, settings: { intervalMs, keepMs, monthlyAfterMs = keepMs }, keepsLast } = retention;
+  const times = new Map<Backup, number>();
+  if (!keepsLast) return times;
+  const isGap = (from: Backup, end: number) => end - Date.parse(from.dataTime) > 2 * intervalMs;
+  const all = backups.filter(({ dataTime }) => hasPassed(dataTime, now)).sort(newestFirst);
+  // Weeks of empty or unloadable backups are a gap too.
+  const usable = all.filter((each) => hasData(each) && each.trial?.error === undefined);
+
+  for (const sorted of [all, usable]) {
+    for (let index = 1; index < sorted.length; index++) {
+      const end = Date.parse(sorted[index - 1]!.dataTime);
+      if (!isGap(sorted[index]!, end)) continue;
+      // A backup from one interval before the end would stay this long, so removing expired backups extends nothing.
+      const until = end - intervalMs + monthlyAfterMs;
+      const earlier = sorted.slice(index);
+      for (const good of [earlier.find(hasData), earlier.find(isVerified)]) {
+        if (good !== undefined) times.set(good, Math.max(until, times.get(good) ?? LONG_AGO));
+      }
+    }
+  }
+
+  // While every new backup fails its trial, the gap has no end yet. The last usable backup must last until it has one.
+  const [lastUsable] = usable;
+  const areTrialsFailing = lastUsable !== undefined && lastUsable !== all.find(hasData);
+  if (areTrialsFailing && isGap(lastUsable, now)) times.set(lastUsable, NEVER);
+  return times;
 }
 
 /**

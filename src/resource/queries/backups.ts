@@ -36,7 +36,7 @@ import {
   type Timeline,
   timelineOf,
 } from "../../backups/timeline.ts";
-import { NEVER, rfc3339 } from "../../util/clock.ts";
+import { LONG_AGO, NEVER, rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import {
   backupPolicyOf,
@@ -44,6 +44,7 @@ import {
   hasFullTrials,
   hasPassed,
   isBackupOf,
+  keptAfterGaps,
   predatesRecovery,
   type Retention,
   trialKindOf,
@@ -187,10 +188,12 @@ function chooseListed(backups: readonly Backup[], outlooks: ReadonlyMap<Backup, 
   );
   const monthlyPlaces = MAX_LISTED_BACKUPS - RECENT_PLACES - requestedPlaces;
 
-  // Frequent scheduled backups must not hide those that are monthly, were requested, or have no expiry.
+  // Frequent scheduled backups must not hide those that are monthly, were requested, have no expiry or precede a gap.
   const monthly = backups.filter((each) => outlooks.get(each)?.monthly).slice(0, monthlyPlaces);
   const notable = backups.filter((each) => !wasScheduled(each) || outlooks.get(each)?.expiresAt === NEVER);
-  const byPriority = new Set([...monthly, ...notable, ...backups]);
+  const beforeGaps = backups.filter((each) => outlooks.get(each)?.isKeptAfterGap);
+  const recent = backups.slice(0, RECENT_PLACES);
+  const byPriority = new Set([...monthly, ...notable, ...recent, ...beforeGaps, ...backups]);
   return [...byPriority].slice(0, MAX_LISTED_BACKUPS).sort(newestFirst).reverse();
 }
 
@@ -259,6 +262,7 @@ interface Outlook {
   /** The earliest time at which it can expire. */
   readonly expiresAt: number;
   readonly monthly: MonthlyChoice | undefined;
+  readonly isKeptAfterGap: boolean;
 }
 
 /** Returns how long each backup stays. Those of earlier databases with the resource's name expire separately. */
@@ -287,11 +291,15 @@ function outlooksOf(ctx: Context, backups: readonly Backup[]): Map<Backup, Outlo
  */
 function outlooksUnder(retention: Retention, backups: readonly Backup[]): [Backup, Outlook][] {
   const choices = monthlyBackups(backups, retention);
+  const afterGaps = keptAfterGaps(backups, retention);
   return [...expiryTimes(backups, retention)].map(([backup, time]) => {
     const monthly = choices.get(backup);
     const mayGoSooner = monthly === "provisional" && time !== NEVER;
-    const expiresAt = mayGoSooner ? Date.parse(backup.dataTime) + retention.settings.monthlyAfterMs! : time;
-    return [backup, { expiresAt, monthly }];
+    const afterGap = afterGaps.get(backup) ?? LONG_AGO;
+    const expiresAt = mayGoSooner
+      ? Math.max(Date.parse(backup.dataTime) + retention.settings.monthlyAfterMs!, afterGap)
+      : time;
+    return [backup, { expiresAt, monthly, isKeptAfterGap: afterGap > retention.now }];
   });
 }
 

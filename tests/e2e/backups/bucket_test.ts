@@ -9,6 +9,7 @@ import { encrypterFor } from "../../../src/backups/encryption/keys.ts";
 import { digestsSchema, type DumpDigests } from "../../../src/backups/manifest.ts";
 import { bucketOpener } from "../../../src/backups/open_bucket.ts";
 import { systemClock } from "../../../src/util/clock.ts";
+import { HOUR } from "../../support/fleet.ts";
 import { eventually } from "../../support/eventually.ts";
 import { tempDirectory } from "../../unit/cli/support.ts";
 import { makeCertificates } from "../support/certificates.ts";
@@ -348,6 +349,30 @@ Deno.test("a bucket verifies its server, reads every page, and ends a stalled re
     return new Response();
   };
   await assertFails(bucket.write("a.age", 1, signal), "unavailable");
+});
+
+Deno.test("a bucket compares the clocks with each response, even if the object is missing", async () => {
+  let leadHours = 0;
+  await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, ({ method }) => {
+    const headers = { date: new Date(Date.now() - leadHours * HOUR).toUTCString() };
+    return method === "GET"
+      ? new Response("<Error><Code>NoSuchKey</Code></Error>", { status: 404, headers })
+      : new Response(null, { status: 204, headers });
+  });
+  using bucket = await open("s3://bucket", {
+    ...SECRET,
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${server.addr.port}`,
+  });
+  const requests = [
+    () => assertFails(bucket.read("a.age", signal), "absent"),
+    () => bucket.delete("a.age", signal),
+  ];
+  for (const request of requests) {
+    for (leadHours of [480, -2, 0]) {
+      await request();
+      assertEquals(Math.round(bucket.clockLeadMs!()! / HOUR), leadHours);
+    }
+  }
 });
 
 Deno.test("opening a bucket names what is invalid, but never quotes it", async () => {

@@ -50,13 +50,75 @@ backupTest(
 backupTest("backups that cannot be loaded never replace the verified one", {}, async (rig) => {
   const good = await rig.backedUp();
   rig.jobs.fate = () => ["unloadable", 0];
-  await rig.skip(15 * DAY);
-  await rig.skip(15 * DAY);
+  for (let n = 0; n < 3; n++) await rig.skip(15 * DAY);
+  // The first failed backup has expired. The second precedes a recent gap.
   assertEquals([rig.stored()[0], rig.stored().length, rig.world.condition("orders", "BackedUp")], [
     good,
-    2,
+    3,
     "False/TrialFailed",
   ]);
+});
+
+backupTest("the last backup from before an outage outlasts the repair by 13 days", {}, async (rig) => {
+  const { world } = rig;
+  const verified = await rig.backedUp();
+  for (let day = 0; day < 2; day++) await rig.skip(DAY);
+  const last = rig.stored().at(-1)!;
+  rig.process.crash();
+  await rig.skip(21 * DAY);
+  rig.start();
+  await world.run(2 * SWEEP);
+  const damaged = await rig.verified();
+  assertEquals(rig.stored(), [verified, last, damaged]);
+  const [, before, after] = backupsIn(rig.status())!;
+  assertEquals(Date.parse(before!.expiresAt!), Date.parse(after!.dataTime) + 13 * DAY);
+
+  await rig.skip(12 * DAY);
+  assertEquals(await rig.ask({ kind: "Restore", point: `backup/${last}` }), "Complete");
+  await rig.skip(DAY);
+  assertEquals(rig.stored()[0], damaged);
+});
+
+backupTest("frequent backups do not hide the one from before a gap", { interval: "1m" }, async (rig) => {
+  const before = await rig.backedUp();
+  await rig.skip(21 * DAY);
+  await rig.world.run(55.5 * MINUTE);
+  assert(rig.stored().length > rig.listed().length);
+  assertEquals([rig.listed()[0], rig.listed().at(-1)], [before, rig.stored().at(-1)]);
+});
+
+backupTest(
+  "a clock that is ahead of the bucket's erases no backup, and stops nothing else",
+  {},
+  async (rig) => {
+    const { world, bucket } = rig;
+    await rig.backedUp();
+    for (let n = 0; n < 2; n++) await rig.ask({ kind: "Backup" });
+    const before = rig.stored();
+    bucket.clockLeadMs = 20 * DAY;
+    await rig.skip(20 * DAY);
+    assertEquals([rig.stored().slice(0, -1), rig.backupsReady()], [before, "False/ExpiryFailed"]);
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${before[1]}` }), "Complete");
+
+    bucket.clockLeadMs = HOUR;
+    await world.run(2 * SWEEP);
+    assertEquals([rig.stored().includes(before[1]!), rig.backupsReady()], [false, "True/Available"]);
+  },
+);
+
+backupTest("a full bucket expires its backups, except the last good ones", {}, async (rig) => {
+  const verified = await rig.backedUp();
+  for (let day = 0; day < 3; day++) await rig.skip(DAY);
+  const before = rig.stored();
+  rig.bucket.fault = "full";
+  await rig.skip(DAY);
+  assertEquals([rig.stored(), rig.backupsReady()], [before, "False/BucketUnavailable"]);
+  rig.configure({ keep: "3d" });
+  await rig.world.run(SWEEP);
+  assertEquals(rig.stored(), before.toSpliced(1, 1));
+  rig.process.restart();
+  await rig.skip(21 * DAY);
+  assertEquals(rig.stored(), [verified, before.at(-1)]);
 });
 
 backupTest("only 30 requested backups are kept", {}, async (rig) => {
@@ -85,7 +147,7 @@ for (const [reader, read] of Object.entries(READERS)) {
     const { world, stored } = rig;
     rig.create();
     await world.run(SWEEP);
-    await rig.skip(2 * DAY);
+    await rig.skip(1.5 * DAY);
     const backup = stored()[0]!;
     rig.jobs.fate = () => ["succeeds", SWEEP];
     await read(rig, backup);
@@ -276,8 +338,8 @@ backupTest(
   async (rig) => {
     const backup = await rig.backedUp();
     rig.transfers.recreate(rig.status().providerId!);
-    await rig.skip(15 * DAY);
-    assertEquals([rig.stored().length, rig.stored()[0]], [2, backup]);
+    for (const days of [15, 13]) await rig.skip(days * DAY);
+    assertEquals([rig.stored().length, rig.stored()[0]], [3, backup]);
     assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
     await rig.skip(8 * DAY);
     assertEquals(rig.stored().includes(backup), false);

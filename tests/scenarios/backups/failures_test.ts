@@ -145,11 +145,11 @@ for (const fault of sample(BUCKET_FAULTS)) {
 backupTest("a bucket that denies deletes still gets backups", {}, async (rig) => {
   await rig.backedUp();
   rig.bucket.fault = "deniesDeletes";
-  await rig.skip(15 * DAY);
-  assertEquals([rig.backupsReady(), rig.listed().length], ["False/ExpiryFailed", 2]);
+  for (const days of [15, 13]) await rig.skip(days * DAY);
+  assertEquals([rig.backupsReady(), rig.listed().length], ["False/ExpiryFailed", 3]);
   rig.bucket.fault = undefined;
   await rig.world.run(SWEEP);
-  assertEquals([rig.backupsReady(), rig.listed().length], ["True/Available", 1]);
+  assertEquals([rig.backupsReady(), rig.listed().length], ["True/Available", 2]);
 });
 
 backupTest("a class without its bucket's Secret says so, and is not Ready", {}, async (rig) => {

@@ -44,8 +44,7 @@ for (const [document, keyOf] of Object.entries(KEYS)) {
     upgrade(rig, backup, key);
     const before = objectsOf(rig, backup, key);
     await rig.world.run(LIST);
-    await rig.skip(DAY);
-    await rig.skip(15 * DAY);
+    for (const days of [1, 15, 13]) await rig.skip(days * DAY);
     assertEquals([objectsOf(rig, backup, key), rig.backupsReady()], [before, "False/UnreadableBackups"]);
     assertStringIncludes(JSON.stringify(rig.classes.get("gold")!.status), "Upgrade the operator");
     assertEquals(rig.world.condition("orders", "BackedUp"), "True/BackedUp");

@@ -120,6 +120,13 @@ backupTest(
   },
 );
 
+backupTest("a provisional monthly backup from before a gap shows the later date", YEAR, async (rig) => {
+  await rig.backedUp();
+  for (const date of ["2025-10-31", "2025-11-01", "2025-11-05"]) await skipTo(rig, date);
+  const { monthly, expiresAt } = backupsIn(rig.status())!.find(({ id }) => dateOf(id) === "2025-11-01")!;
+  assertEquals([monthly, expiresAt!.slice(0, 10)], [undefined, "2025-11-18"]);
+});
+
 backupTest("a deleted database's last backup is promised for a year, and restores", YEAR, async (rig) => {
   await rig.backedUp();
   for (const date of ["2025-12-02", "2025-12-16", "2025-12-17"]) await skipTo(rig, date);
@@ -138,8 +145,8 @@ backupTest("without a verified backup, a month keeps the first that failed no tr
   await rig.world.reaches("orders", "BackedUp", "False/TrialFailed", SWEEP, 1_000);
   rig.configure({ verifyInterval: "0s" });
   await rig.ask({ kind: "Backup" });
-  for (const date of ["2025-10-10", "2025-10-11", "2026-03-01"]) await skipTo(rig, date);
-  assertEquals(dates(rig), ["2025-10-10", "2026-03-01"]);
+  for (const date of ["2025-10-10", "2025-10-11", "2026-03-01", "2026-03-15"]) await skipTo(rig, date);
+  assertEquals(dates(rig), ["2025-10-10", "2026-03-01", "2026-03-15"]);
 });
 
 for (const [days, left] of [[29, 0], [30, 2]] as const) {

@@ -60,6 +60,22 @@ backupTest(
   },
 );
 
+backupTest(
+  "a clock that is ahead holds back neither a live database's end marker nor the probe",
+  {},
+  async (rig) => {
+    const backup = await rig.backedUp();
+    for (let n = 0; n < 2; n++) await rig.ask({ kind: "Backup" });
+    rig.edit({ paused: true });
+    const before = [...rig.bucket.objects.keys()];
+    markEnded(rig, backup);
+    rig.bucket.clockLeadMs = 20 * DAY;
+    rig.process.restart();
+    await rig.skip(20 * DAY);
+    assertEquals([...rig.bucket.objects.keys()], before);
+  },
+);
+
 backupTest("a locked database keeps the end marker of a purge that has begun", {}, async (rig) => {
   const backup = await rig.backedUp();
   await rig.world.delete("orders");
@@ -155,7 +171,7 @@ const BYSTANDERS: Record<string, (rig: BackupRig, backup: string) => unknown> = 
 for (const [who, appear] of Object.entries(BYSTANDERS)) {
   backupTest(`${who} does not delay a backup's expiry`, { verifyInterval: "1d" }, async (rig) => {
     const backup = await rig.backedUp();
-    await rig.skip(3 * DAY);
+    for (let n = 0; n < 2; n++) await rig.skip(1.5 * DAY);
     await appear(rig, backup);
     await rig.world.run(5_000);
     rig.configure({ keep: "2d" });

@@ -80,7 +80,7 @@ backupTest("another cluster's backups in the same bucket are neither read nor ex
   await world.run(LIST);
   await rig.backedUp();
   await assertHidden(rig, backup);
-  await rig.skip(15 * DAY);
+  for (const days of [15, 13]) await rig.skip(days * DAY);
   assertEquals(rig.stored()[0], backup);
 });
 

@@ -50,11 +50,17 @@ for (const [verifyMaxSizeGb, result] of [[0, "Schema passed"], [2, "Full passed"
       await rig.skip(8 * DAY);
       grow(rig);
       rig.jobs.fate = () => ["succeeds", 0];
-      await rig.skip(15 * DAY);
-      assertEquals(trials(rig), ["False/TrialFailed", "Full passed", "Full failed", "Schema passed"]);
+      for (const days of [15, 13]) await rig.skip(days * DAY);
+      assertEquals(trials(rig), [
+        "False/TrialFailed",
+        "Full passed",
+        "Full failed",
+        "Schema passed",
+        "Schema passed",
+      ]);
       rig.configure({ verifyMaxSizeGb });
       await rig.world.run(2 * SWEEP);
-      assertEquals(trials(rig), ["True/BackedUp", result]);
+      assertEquals(trials(rig), ["True/BackedUp", "Schema passed", result]);
     },
   );
 }

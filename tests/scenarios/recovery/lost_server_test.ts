@@ -61,7 +61,7 @@ lossTest("all backups from before a recovery stay until a later one passes a tri
   await rig.skip(15 * DAY);
   assertEquals(rig.stored().slice(0, 3), earlier);
   rig.jobs.fate = () => ["succeeds", 0];
-  await rig.skip(DAY);
+  for (const days of [1, 13]) await rig.skip(days * DAY);
   assertEquals(rig.stored().filter((id) => earlier.includes(id)), []);
 });
 
@@ -180,7 +180,7 @@ lossTest("a lost database's last backup stays until a new one is verified", asyn
   await rig.skip(15 * DAY);
   assertEquals(rig.stored()[0], backup);
   rig.jobs.fate = () => ["succeeds", 2_000];
-  await rig.skip(8 * DAY);
+  for (const days of [8, 13]) await rig.skip(days * DAY);
   assert(!rig.stored().includes(backup));
 });
 
@@ -209,4 +209,16 @@ lossTest("a server that fails before the next poll still counts its newest datab
   await rig.world.run(SWEEP);
   assertEquals(servers().reduce((sum, { databases = 0 }) => sum + databases, 0), 3);
   for (const server of rig.transfers.servers.all) server.start();
+});
+
+lossTest("a move names the server that is reserved for recoveries", async (rig) => {
+  await rig.lose();
+  await rig.backedUp("sales");
+  Object.defineProperty(rig.server("c"), "endpoint", { value: rig.status().endpoint });
+  await rig.world.run(2 * SWEEP);
+  assertEquals(await rig.ask({ kind: "Move" }, "sales", { generation: undefined }), "Refused");
+  assert(
+    rig.status("sales").transfer!.message!.includes("identity=a"),
+    rig.status("sales").transfer!.message,
+  );
 });

@@ -53,6 +53,9 @@ export class FakeBucket {
   /** Returns whether to fail one request, which has the form `verb key`. */
   fails: (request: string) => boolean = () => false;
   maxListed = MAX_OBJECTS;
+  /** How far the operator's clock is ahead of the bucket's. The operator learns that with its next request. */
+  clockLeadMs = 0;
+  #reportedLeadMs = 0;
   #versions = 0;
   #neighbor: string | undefined;
 
@@ -86,6 +89,7 @@ export class FakeBucket {
         this.#request("abort", folder, signal, () => void this.uploads.delete(folder)),
       streamerEnv: (task) => Promise.resolve({ STREAM: JSON.stringify({ ...task, identities }) }),
       warning: () => undefined,
+      clockLeadMs: () => this.#reportedLeadMs,
       close: () => {},
     });
   };
@@ -173,6 +177,7 @@ export class FakeBucket {
     const failure = () => new BucketError("unavailable", `The bucket has the fault "${fault}".`);
     if (fault === "slow") await sleep(this.clock, 600_000, signal);
     if (isRefused) throw failure();
+    this.#reportedLeadMs = this.clockLeadMs;
     const isChange = verb === "write" || verb === "delete";
     if (isChange) this.listeners.forEach((listener) => listener(verb, key, value));
     const result = apply();
