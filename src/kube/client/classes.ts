@@ -52,9 +52,9 @@ export function createClasses(transport: Transport): ClassesPort {
 
 function toClass(value: unknown, call: Call): ExternalDatabaseClass {
   const known = toMetadata(value, call);
-  const { metadata: { finalizers }, spec, status } = value as ExternalDatabaseClass;
+  const { metadata: { finalizers, labels }, spec, status } = value as ExternalDatabaseClass;
   return {
-    metadata: { ...known, ...(finalizers ? { finalizers } : {}) },
+    metadata: { ...known, ...(finalizers ? { finalizers } : {}), ...(labels ? { labels } : {}) },
     spec: spec ?? {} as ClassSpec,
     ...(status ? { status } : {}),
   };

@@ -45,6 +45,7 @@ Deno.test("start has the documented defaults", async () => {
     listen: { hostname: "127.0.0.1", port: 8080 },
     dashboard: true,
     httpAuth: "none",
+    instance: undefined,
     tls: undefined,
     leaderElect: false,
     leaseNamespace: undefined,
