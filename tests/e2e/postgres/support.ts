@@ -74,14 +74,11 @@ export async function sql<Row extends object = Record<string, unknown>>(
   text: string,
   part: Parameters<PostgresServer["urlOf"]>[0] = {},
 ): Promise<Row[]> {
-  const client = new pg.Client({
-    connectionString: server.urlOf(part),
-    connectionTimeoutMillis: 10_000,
-    options: USUAL_POSTGRES,
-  });
+  const client = new pg.Client({ connectionString: server.urlOf(part), connectionTimeoutMillis: 10_000 });
   client.on("error", () => {}); // If the server ends the session before the query, that fails too.
   await client.connect();
   try {
+    await client.query(USUAL_POSTGRES);
     const result = await client.query<Row>(text);
     return result.rows ?? [];
   } finally {

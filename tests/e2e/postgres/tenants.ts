@@ -52,9 +52,10 @@ export function outcome(server: PostgresServer, login: Login, text = "SELECT 1")
 
 /** Runs `text` in a session that stays open. */
 export async function hold(server: PostgresServer, login: Login, text = "SELECT 1") {
-  const client = new pg.Client({ connectionString: server.urlOf(login), options: USUAL_POSTGRES });
+  const client = new pg.Client({ connectionString: server.urlOf(login) });
   client.on("error", () => {}); // The server may end the session.
   await client.connect();
+  await client.query(USUAL_POSTGRES);
   await client.query(text);
   return {
     sql: async (text: string) => (await client.query(text)).rows,

@@ -20,8 +20,8 @@ const POSTGRES = Object.entries({
 /** Lines for postgresql.conf. */
 export const UNUSUAL_POSTGRES = POSTGRES.map(([name, { unusual }]) => `${name} = '${unusual}'\n`).join("");
 
-/** Startup options with the usual values. They also override what a role or a database has set. */
-export const USUAL_POSTGRES = POSTGRES.map(([name, { usual }]) => `-c ${name}=${usual}`).join(" ");
+/** SQL for a new session, because a pooler refuses startup options. It also overrides what a role or a database has set. */
+export const USUAL_POSTGRES = POSTGRES.map(([name, { usual }]) => `SET ${name} = '${usual}'`).join("; ");
 
 /** SQL for each start of a server. While a user has an active role, MySQL checks its privileges in another way. */
 export const UNUSUAL_MYSQL = `SET GLOBAL sql_quote_show_create = 0

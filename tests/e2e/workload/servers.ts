@@ -10,7 +10,6 @@
 import pg from "pg";
 import { leftovers, newServer, OPERATOR, RECORD_DATABASE, sql, withStore } from "../postgres/support.ts";
 import { connect, startMysql } from "../support/mysql.ts";
-import { USUAL_POSTGRES } from "../support/server_settings.ts";
 
 /** The keys of a connection Secret that a login needs. */
 export interface Credentials {
@@ -75,7 +74,7 @@ export async function startPostgresServer(): Promise<Server> {
         connectionTimeoutMillis: CONNECT_MS,
         query_timeout: STATEMENT_MS,
         // Any login can override this default, so only privileges may keep it from writing.
-        options: `-c default_transaction_read_only=off ${USUAL_POSTGRES}`,
+        options: "-c default_transaction_read_only=off",
       });
       client.on("error", () => {}); // After a crash, the next statement fails too.
       await client.connect();
