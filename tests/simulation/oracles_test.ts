@@ -17,7 +17,7 @@ import { EMPTY_PLAN, type Plan, type TimedAction } from "./harness/plans/plan.ts
 import { runAndCompare, type RunOptions, runPlan } from "./harness/run.ts";
 import type { Mutation } from "./harness/world/gates.ts";
 import type { PlannedWorld } from "./harness/world/planned_world.ts";
-import { runScenario } from "./scenarios/support.ts";
+import { runScenario } from "../support/scripted.ts";
 
 const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
 const KEY = { namespace: "default", name: "a" };

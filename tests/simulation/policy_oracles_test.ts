@@ -13,7 +13,7 @@ import { EMPTY_PLAN, keyOf, type Plan, type TimedAction } from "./harness/plans/
 import { type RunOptions, runPlan } from "./harness/run.ts";
 import type { Mutation } from "./harness/world/gates.ts";
 import type { PlannedWorld } from "./harness/world/planned_world.ts";
-import { runScenario } from "./scenarios/support.ts";
+import { runScenario } from "../support/scripted.ts";
 
 const spec = { engine: "postgres", version: "14.2", sizeGb: 20, connectionSecretRef: {} };
 const created: TimedAction = {

@@ -6,9 +6,9 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
-import type { TimedAction } from "../harness/plans/plan.ts";
-import type { SimulatedProcess } from "../harness/world/process.ts";
-import { assertOneEach, EXTREMES, runScenario, type Simulation, sweep } from "./support.ts";
+import type { TimedAction } from "../../simulation/harness/plans/plan.ts";
+import type { SimulatedProcess } from "../../simulation/harness/world/process.ts";
+import { assertOneEach, EXTREMES, runScenario, type Simulation, sweep } from "../../support/scripted.ts";
 
 /** Longer than both the Lease duration and the renew deadline. */
 const FROZEN_MS = 40 * SECOND;

@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
-import { EXTREMES, runScenario, runWithCrashes, type Simulation } from "./support.ts";
+import { EXTREMES, runScenario, runWithCrashes, type Simulation } from "../../support/scripted.ts";
 
 const observing = (id: string, more: Partial<ExternalDatabaseSpec> = {}): Partial<ExternalDatabaseSpec> => ({
   managementPolicy: "ObserveOnly",

@@ -8,8 +8,8 @@ import { assert, assertEquals } from "@std/assert";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
-import type { SimulatedProcess } from "../harness/world/process.ts";
-import { assertOneEach, runScenario, type Simulation, sweep } from "./support.ts";
+import type { SimulatedProcess } from "../../simulation/harness/world/process.ts";
+import { assertOneEach, runScenario, type Simulation, sweep } from "../../support/scripted.ts";
 
 const EFFECT_BOUND_MS = 2 * MINUTE;
 const READ_LAG_MS = 10 * SECOND;

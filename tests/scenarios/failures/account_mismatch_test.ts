@@ -1,7 +1,7 @@
 /** The credentials point to the wrong account. Resources report a Conflict and nothing is changed. @module */
 import { assert, assertEquals } from "@std/assert";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
-import { runScenario, type Simulation, sweep } from "./support.ts";
+import { runScenario, type Simulation, sweep } from "../../support/scripted.ts";
 
 function switchTo(sim: Simulation, account: string): void {
   sim.cloud.configure({ account });

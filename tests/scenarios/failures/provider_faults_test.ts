@@ -9,7 +9,7 @@ import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.
 import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
 import { sample } from "../../support/sample.ts";
-import { runScenario, runWithCrashes, type Setup, type Simulation } from "./support.ts";
+import { runScenario, runWithCrashes, type Setup, type Simulation } from "../../support/scripted.ts";
 
 const NAMES = ["a", "b", "c"];
 

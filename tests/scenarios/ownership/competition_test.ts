@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
-import { runScenario, runWithCrashes, sweep } from "./support.ts";
+import { runScenario, runWithCrashes, sweep } from "../../support/scripted.ts";
 
 Deno.test("A database cannot be adopted while its owner exists or is deleting it", () =>
   runWithCrashes({ minutes: 25, plan: { cloud: { deleteMs: 30 * SECOND } } }, async (sim) => {

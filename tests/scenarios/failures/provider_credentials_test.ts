@@ -8,7 +8,13 @@ import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { createCloudHandler } from "../../../src/providers/simulated/server.ts";
 import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
 import { sample } from "../../support/sample.ts";
-import { EXTREMES, runScenario, runWithCrashes, type Setup, type Simulation } from "./support.ts";
+import {
+  EXTREMES,
+  runScenario,
+  runWithCrashes,
+  type Setup,
+  type Simulation,
+} from "../../support/scripted.ts";
 
 /** The content of the token file, and the tokens that the cloud accepts. */
 interface Keys {

@@ -5,8 +5,8 @@ import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { type DatabaseProvider } from "../../../src/providers/provider.ts";
 import { finalSnapshotName } from "../../../src/resource/model/snapshot.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
-import { OUTSIDER } from "../harness/oracles/provenance.ts";
-import { EXTREMES, runScenario, runWithCrashes, type Simulation, sweep } from "./support.ts";
+import { OUTSIDER } from "../../simulation/harness/oracles/provenance.ts";
+import { EXTREMES, runScenario, runWithCrashes, type Simulation, sweep } from "../../support/scripted.ts";
 import { buildResource } from "../../support/builders.ts";
 
 Deno.test("An unknown deletionPolicy is reported and blocks deletion", () =>

@@ -17,9 +17,16 @@ import { HEALTHY_CLUSTER, SimulatedKube } from "../../support/kube/faults.ts";
 import { KubeStore } from "../../support/kube/store.ts";
 import { skipping } from "../../support/skips.ts";
 import type { World } from "../../support/world.ts";
-import { OUTSIDER } from "../harness/oracles/provenance.ts";
-import { Rng } from "../harness/random.ts";
-import { EXTREMES, NAMESPACE, runScenario, runWithCrashes, type Simulation, SPEC } from "./support.ts";
+import { OUTSIDER } from "../../simulation/harness/oracles/provenance.ts";
+import { Rng } from "../../simulation/harness/random.ts";
+import {
+  EXTREMES,
+  NAMESPACE,
+  runScenario,
+  runWithCrashes,
+  type Simulation,
+  SPEC,
+} from "../../support/scripted.ts";
 import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
 import { sample } from "../../support/sample.ts";
 

@@ -7,7 +7,7 @@ import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
 import { OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { sample } from "../../support/sample.ts";
-import { NAMESPACE, runScenario, runWithCrashes, type Simulation, SPEC } from "./support.ts";
+import { NAMESPACE, runScenario, runWithCrashes, type Simulation, SPEC } from "../../support/scripted.ts";
 
 const NAMES = Array.from({ length: 30 }, (_, n) => `db-${n}`);
 

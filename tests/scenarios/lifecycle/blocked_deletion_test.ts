@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
-import { EXTREMES, runScenario, runWithCrashes, type Simulation, sweep } from "./support.ts";
+import { EXTREMES, runScenario, runWithCrashes, type Simulation, sweep } from "../../support/scripted.ts";
 
 const PROTECTED = { deletionProtection: true };
 

@@ -5,18 +5,24 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import type { OperatorDeps } from "../../../src/controller/manager.ts";
-import type { DatabaseProvider } from "../../../src/providers/provider.ts";
-import type { CallEntry, Effect } from "../../../src/providers/simulated/ledger.ts";
-import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
-import { MINUTE, SECOND } from "../../support/fleet.ts";
-import { LONG } from "../../support/long.ts";
-import { sample } from "../../support/sample.ts";
-import { type Action, CRASH_MOMENTS, type CrashPoint, EMPTY_PLAN, type Plan } from "../harness/plans/plan.ts";
-import { runPlan, type RunResult } from "../harness/run.ts";
-import { perform } from "../harness/world/actions.ts";
-import type { PlannedWorld } from "../harness/world/planned_world.ts";
+import type { ExternalDatabase, ExternalDatabaseSpec } from "../../src/api/schema.ts";
+import type { OperatorDeps } from "../../src/controller/manager.ts";
+import type { DatabaseProvider } from "../../src/providers/provider.ts";
+import type { CallEntry, Effect } from "../../src/providers/simulated/ledger.ts";
+import type { CloudRecord } from "../../src/providers/simulated/types.ts";
+import { MINUTE, SECOND } from "./fleet.ts";
+import { LONG } from "./long.ts";
+import { sample } from "./sample.ts";
+import {
+  type Action,
+  CRASH_MOMENTS,
+  type CrashPoint,
+  EMPTY_PLAN,
+  type Plan,
+} from "../simulation/harness/plans/plan.ts";
+import { runPlan, type RunResult } from "../simulation/harness/run.ts";
+import { perform } from "../simulation/harness/world/actions.ts";
+import type { PlannedWorld } from "../simulation/harness/world/planned_world.ts";
 
 export const NAMESPACE = "default";
 export const SPEC: ExternalDatabaseSpec = { engine: "postgres", version: "14.2", sizeGb: 20 };
@@ -222,7 +228,7 @@ interface ScriptResult extends RunResult {
 }
 
 /** Number of trace lines to include in a failure. */
-const LINES = Number(Deno.env.get("TRACE_LINES") ?? 30);
+const LINES = 30;
 
 /** Runs a script once. Rejects with the failure and the end of the trace. */
 export async function runScenario(setup: Setup, body: Script): Promise<void> {

@@ -4,7 +4,7 @@ import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { API_ERRORS, type FaultRule } from "../../../src/providers/simulated/faults.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { sample } from "../../support/sample.ts";
-import { runScenario, runWithCrashes, type Simulation } from "./support.ts";
+import { runScenario, runWithCrashes, type Simulation } from "../../support/scripted.ts";
 
 interface Case {
   readonly fail: (sim: Simulation) => void;

@@ -3,8 +3,8 @@ import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { MINUTE } from "../../support/fleet.ts";
 import { sample } from "../../support/sample.ts";
-import { secretProblem } from "../harness/oracles/secrets.ts";
-import { CLOUDS, EXTREMES, runScenario, runWithCrashes, type Simulation } from "./support.ts";
+import { secretProblem } from "../../simulation/harness/oracles/secrets.ts";
+import { CLOUDS, EXTREMES, runScenario, runWithCrashes, type Simulation } from "../../support/scripted.ts";
 
 const KEY = { namespace: "default", name: "a-connection" };
 

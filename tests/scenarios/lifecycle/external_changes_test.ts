@@ -10,7 +10,13 @@ import type { Database, DatabaseProvider } from "../../../src/providers/provider
 import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { showing } from "../../support/overlay.ts";
 import { sample } from "../../support/sample.ts";
-import { assertOneEach, EXTREMES, runScenario, runWithCrashes, type Simulation } from "./support.ts";
+import {
+  assertOneEach,
+  EXTREMES,
+  runScenario,
+  runWithCrashes,
+  type Simulation,
+} from "../../support/scripted.ts";
 
 const reversed = (tags: Readonly<Record<string, string>>) =>
   Object.fromEntries(Object.entries(tags).toReversed());
