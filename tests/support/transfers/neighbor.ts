@@ -65,5 +65,3 @@ export function startNeighbor(first: SimulatedTransfers, clock: World["clock"], 
   });
   return { world, transfers, classes, [Symbol.dispose]: () => world.end() };
 }
-
-export type Neighbor = ReturnType<typeof startNeighbor>;
