@@ -78,6 +78,7 @@ export function wasAvailable(ctx: Context): boolean {
 export function holdsUnrecordedId(ctx: Context): boolean {
   const database = unrecordedDatabase(ctx);
   // `otherCluster`: a cloned cluster's resources have the same UIDs, and must not manage the original's databases.
+  // A clone without a status still records the ID when it is deleted, and then waits for the annotation `abandon`.
   return database !== undefined && database.state !== "Deleting" && hasFinalizer(ctx.object) &&
     (isTerminating(ctx.object) || ownership(ctx, database) !== "otherCluster");
 }

@@ -316,6 +316,7 @@ function switchoverConflict(ctx: Context): ConditionValue {
  */
 export function nextStatePollAt(ctx: Context): number {
   const { cache, view } = ctx;
+  // A 19th of the state's age at the previous read is a 20th of its age at the next one.
   const intervalMs = hasUnknownState(databaseOf(ctx)) ? (cache.readAt - cache.phaseSince) / 19 : 0;
   return intervalMs >= view.pollMs
     ? nextIdleReadAt(ctx)
