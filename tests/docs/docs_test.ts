@@ -18,6 +18,7 @@ const filesIn = (folder: string, extension: string) =>
 const DOCUMENTS = [
   ...readdirSync(ROOT).filter((name) => name.endsWith(".md")),
   "src/README.md",
+  "tests/README.md",
   ...filesIn("deploy", ".md"),
   ...filesIn("docs", ".md"),
 ];

@@ -1,5 +1,5 @@
 /**
- * Thins out generated tables and slow folders for `deno task test`. CI and every other way to run a test omit nothing.
+ * Thins out generated tables for `deno task test`. CI and every other way to run a test omit nothing.
  *
  * @module
  */
@@ -17,9 +17,4 @@ export function sample<T>(rows: readonly T[], ...outer: (string | number | boole
   const offset = outer.length === 0 ? 0 : parseInt(shortChecksum(outer.join()), 16);
   const first = offset % Math.min(STRIDE, rows.length);
   return rows.filter((_, index) => index % STRIDE === first);
-}
-
-/** Returns whether a test in a slow folder runs. That depends only on its name, so a new test displaces no other. */
-export function isInSample(name: string): boolean {
-  return parseInt(shortChecksum(name), 16) % STRIDE === 0;
 }

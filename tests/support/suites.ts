@@ -10,8 +10,7 @@
 import { globSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { saveTransitions } from "./chart_coverage.ts";
-import { isInSample, STRIDE } from "./sample.ts";
-import { catchesPlantedBug, importTests } from "./selection.ts";
+import { STRIDE } from "./sample.ts";
 
 const TESTS = new URL("../", import.meta.url);
 
@@ -29,14 +28,8 @@ export const SUITES = {
   other: [""],
 } as const;
 
-/** The folders that take most of the time. `deno task test` runs a sample of their tests. */
-const SLOW_FOLDERS = [
-  "scenarios/backups/",
-  "scenarios/copies/",
-  "scenarios/load/",
-  "scenarios/recovery/",
-  "simulation/",
-];
+/** The files and folders that take most of the time. `deno task test` omits them, unless it gets `--all` or `--filter`. */
+export const SLOW: readonly string[] = [];
 
 type Suite = keyof typeof SUITES;
 
@@ -57,11 +50,8 @@ export async function loadSuite(suite: Suite): Promise<void> {
   if (files.length === 0) throw new Error(`The suite ${suite} has no test files in ${TESTS}`);
   saveTransitions(suite);
   for (const file of files) {
-    if (STRIDE > 1 && SLOW_FOLDERS.some((folder) => file.startsWith(folder))) {
-      await importTests(file, (name) => isInSample(name) || catchesPlantedBug(file, name));
-    } else {
-      await import(new URL(file, TESTS).href);
-    }
+    const isOmitted = STRIDE > 1 && SLOW.some((path) => file.startsWith(path));
+    if (!isOmitted) await import(new URL(file, TESTS).href);
   }
 }
 

@@ -1,6 +1,8 @@
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { FULL_ONLY } from "../e2e/full_only.ts";
-import { scenarioIndex, SUITES } from "./suites.ts";
+import { scenarioIndex, SLOW, SUITES, testFiles } from "./suites.ts";
 
 Deno.test("plain deno test runs every scenario file", () => {
   const index = Deno.readTextFileSync(new URL("../scenarios.ts", import.meta.url));
@@ -15,11 +17,13 @@ Deno.test("every suite has a file that loads it", () => {
 });
 
 Deno.test("the gate leaves out only tests that exist", () => {
-  for (const [file, listed] of Object.entries(FULL_ONLY)) {
-    assert(file.endsWith("_test.ts"), `${file} is not a test file`);
-    const text = Deno.readTextFileSync(new URL(`../e2e/${file}`, import.meta.url));
-    for (const name of listed === "all" ? [] : listed) {
-      assert(text.includes(`Deno.test("${name}",`), `${file} has no test "${name}"`);
-    }
-  }
+  assertEquals(FULL_ONLY.filter((file) => !existsSync(new URL(`../e2e/${file}`, import.meta.url))), []);
+});
+
+Deno.test("deno task test omits only files that exist, and keeps some scenarios of each feature", () => {
+  const files = testFiles();
+  assertEquals(SLOW.filter((path) => !files.some((file) => file.startsWith(path))), []);
+  const scenarios = files.filter((file) => file.startsWith("scenarios/"));
+  const kept = scenarios.filter((file) => !SLOW.some((path) => file.startsWith(path)));
+  assertEquals(new Set(kept.map(dirname)), new Set(scenarios.map(dirname)));
 });

@@ -5,15 +5,9 @@ import { linePattern } from "../../docs/run.ts";
 import { codeBlocks, read } from "../../docs/support.ts";
 import { denoFlags } from "../../unit/cli/support.ts";
 import { inOrder } from "../support/steps.ts";
-import { folderOf, PERMISSIONS, remainsOf } from "./support.ts";
+import { commandOf, runDemo } from "./readme.ts";
+import { PERMISSIONS } from "./support.ts";
 import { Terminal } from "./terminal.ts";
-
-const NOBODY = 65_534;
-
-/** Returns the README's command for a task. */
-async function commandOf(task: string): Promise<string> {
-  return new RegExp(`^npx .* task ${task}\\b`, "m").exec(await read("README.md"))![0];
-}
 
 /** Replaces the PATH with a folder that has every program but kubectl. */
 const HIDE_KUBECTL = 'mkdir ~/bin; for each in ${PATH//:/ }; do ln -s "$each"/* ~/bin 2> /dev/null; done; ' +
@@ -79,16 +73,6 @@ async function followTutorial(first: Terminal): Promise<void> {
   assertNotMatch(connected, /JSR/);
 }
 
-async function runDemo(terminal: Terminal, meanwhile?: typeof followTutorial): Promise<void> {
-  await terminal.enter(`${await commandOf("demo")} --listen 127.0.0.1:0`);
-  await terminal.shows(/All 3 are Ready/);
-  const [, endpoint] = await terminal.shows(/inventory +postgres .*(127\.0\.0\.1:\d+)\s/);
-  await meanwhile?.(terminal);
-  const folder = await folderOf(endpoint!);
-  await terminal.interrupt();
-  assertEquals(await remainsOf(endpoint!, folder), []);
-}
-
 Deno.test("the README's commands work in a terminal with empty caches", async (t) => {
   const step = inOrder(t);
   await using terminal = await Terminal.open();
@@ -119,9 +103,4 @@ Deno.test("the README's commands work in a terminal with empty caches", async (t
     await terminal.shows(/\.{10}/);
     await terminal.interrupt();
   });
-});
-
-Deno.test("the demo works in a terminal with empty caches for a user other than root", async () => {
-  await using terminal = await Terminal.open(Deno.uid() || NOBODY);
-  await runDemo(terminal);
 });

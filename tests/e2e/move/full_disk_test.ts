@@ -100,7 +100,7 @@ longTest("a copy that also fills the log's disk makes one attempt, and completes
   const leaveFree = await mountData(stack, rig.to, { withLog: true });
   await leaveFree(50);
   await app.ns.apply("orders", { ...app.spec, version: "18", restoreFrom: { database: { name: "db" } } });
-  const { status } = await app.ns.waitFor(
+  await app.ns.waitFor(
     "orders",
     ({ status }) => /disk-is-full/.test(`${status?.transfer?.message}`),
   );

@@ -7,9 +7,8 @@ import { leftovers, sql } from "../postgres/support.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
 import { classManifest, request, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
-import type { PostgresServer } from "../support/postgres.ts";
 import { inOrder } from "../support/steps.ts";
-import { advisedSql, App, MOVE, READER, type Rig, startRig, undoingSql } from "./rig.ts";
+import { advisedSql, App, MOVE, pauseCheckpoints, READER, type Rig, startRig, undoingSql } from "./rig.ts";
 
 /** The ways in which the login `guest` can be let write, and their ends. `OWNER` stands for the database's owner. */
 const GRANTS = [
@@ -201,14 +200,6 @@ Deno.test("the old database reopens", async (t) => {
   });
 });
 
-/** Pauses a server's checkpointer until the result is disposed. `DROP DATABASE` waits for a checkpoint. */
-async function pauseCheckpoints(server: PostgresServer): Promise<Disposable> {
-  const [row] = await sql(server, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
-  const checkpointer = Number(row!.pid);
-  Deno.kill(checkpointer, "SIGSTOP");
-  return { [Symbol.dispose]: () => Deno.kill(checkpointer, "SIGCONT") };
-}
-
 /**
  * Runs `cause`, and waits for a `DROP DATABASE` on the old server. Then kills the operator, terminates that
  * statement and starts a new operator.
@@ -283,19 +274,4 @@ Deno.test("a database leaves PostgreSQL 14 with its locale, while a client write
     await app.query("SELECT datlocprovider FROM pg_database WHERE datname = current_database()"),
     [{ datlocprovider: "c" }],
   );
-});
-
-Deno.test("a move outlasts a checkpoint of the new server that makes its check time out", async () => {
-  await using stack = new AsyncDisposableStack();
-  const rig = await startRig(stack, 18);
-  await rig.configure(rig.to);
-  const app = await App.create(rig);
-  await rig.configure();
-  using paused = new DisposableStack();
-  paused.use(await pauseCheckpoints(rig.to));
-  const moving = app.shell("kubectl edb move db --yes");
-  await app.ns.waitFor("db", (each) => /time(d |)out/.test(messageOf(each, "Synced")));
-  paused.dispose();
-  await succeeds(moving);
-  await app.assertOn(rig.to);
 });

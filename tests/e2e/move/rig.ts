@@ -224,3 +224,11 @@ export function undoingSql(message: string, server: "old" | "new"): string {
   const part = message.split(UNDO).find((each) => each.startsWith(`run (on the ${server} server`));
   return part?.replace(/.*?\): /, "") ?? "";
 }
+
+/** Pauses a server's checkpointer until the result is disposed. `DROP DATABASE` waits for a checkpoint. */
+export async function pauseCheckpoints(server: PostgresServer): Promise<Disposable> {
+  const [row] = await sql(server, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
+  const checkpointer = Number(row!.pid);
+  Deno.kill(checkpointer, "SIGSTOP");
+  return { [Symbol.dispose]: () => Deno.kill(checkpointer, "SIGCONT") };
+}

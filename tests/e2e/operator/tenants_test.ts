@@ -13,7 +13,6 @@ import { type Kube, startKube } from "../support/kube.ts";
 import { classManifest, Namespace, until } from "../support/namespace.ts";
 import { fastCloud, manifest } from "../support/operator.ts";
 import { httpProvider, startOperator } from "../../support/operator_process.ts";
-import { LONG } from "../../support/long.ts";
 import { concurrently } from "../support/steps.ts";
 import { serve } from "./support.ts";
 
@@ -44,9 +43,7 @@ async function createTenant(kube: Kube, ns: string) {
   };
 }
 
-Deno.test("only the groups in access.classReaders can read classes, and they cannot change them", {
-  ignore: !LONG,
-}, async () => {
+Deno.test("only the groups in access.classReaders can read classes, and they cannot change them", async () => {
   await using kube = await startKube();
   await installCrd(kube);
   const can = async (group: string, verb: string) =>
