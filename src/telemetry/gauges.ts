@@ -1,14 +1,14 @@
 /**
  * Metrics that are collected at scrape time: resources, provider accounts and the process.
  *
- * The default metrics of prom-client are not used. Under Deno they miss event loop stalls and report zero
+ * The default metrics of the library are not used. Under Deno they miss event loop stalls and report zero
  * memory.
  *
  * @module
  */
 import { cpuUsage } from "node:process";
 import { getHeapStatistics } from "node:v8";
-import type { Gauge } from "prom-client";
+import type { Gauge } from "@prometheus-io/client";
 import { backupGauges } from "./backup_gauges.ts";
 import { finite, type Instruments, MAX_LABEL_VALUES } from "./instruments.ts";
 import type { LoopMonitor } from "./event_loop.ts";

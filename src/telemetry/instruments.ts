@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Counter, Gauge, Histogram, type Registry } from "prom-client";
+import { Counter, Gauge, Histogram, type Registry } from "@prometheus-io/client";
 
 /** Describes a metric for the reference documentation. */
 export interface MetricDescription {
@@ -59,7 +59,7 @@ export class Instruments {
   }
 }
 
-/** Replaces negative and non-finite values with 0, because prom-client throws on them. */
+/** Replaces negative and non-finite values with 0, because the library throws on them. */
 export function finite(value: number): number {
   return Number.isFinite(value) ? Math.max(0, value) : 0;
 }

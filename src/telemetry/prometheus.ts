@@ -1,12 +1,12 @@
 /**
- * Implements {@linkcode Metrics} with prom-client.
+ * Implements {@linkcode Metrics} with the Prometheus client library.
  *
  * Metrics that have an equivalent in controller-runtime or client-go use the same name. Every label has a
  * limited number of values, so user input cannot create unlimited series.
  *
  * @module
  */
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import type { AccessOutcome, Metrics } from "./metrics.ts";
 import { addProcessGauges, CONTROLLER, createGaugeUpdater, type ProcessOptions } from "./gauges.ts";
 import { finite, Instruments, labelCap, type MetricDescription } from "./instruments.ts";
