@@ -149,6 +149,9 @@ onEachEngine("a create works right after the printed grants", async (f) => {
 });
 
 onEachEngine("a session that is older than a grant is not mistaken for a protected user", async (f) => {
+  // A session with an active role sees a new grant at once.
+  const activateRoles = (on: number) => `/*!80000 SET GLOBAL activate_all_roles_on_login = ${on} */`;
+  await using _ = await temporarily(f, activateRoles(0), activateRoles(1));
   const { id } = await f.create();
   await f.provider.close();
   await f.server.sql("REVOKE CREATE USER ON *.* FROM edb_operator");
