@@ -116,6 +116,7 @@ function unrecoveredLines(
       heading,
       "  A resource has its name, but is not in this class. To get the data back and keep its newer rows, " +
       "follow docs/tasks/administrator/recover.md#if-a-resource-is-in-another-class.",
+      `  If nobody needs that data, and both classes have the same bucket URL, ${skip}.`,
     ];
   }
   // The summary already has that resource, with the commands in its condition.
