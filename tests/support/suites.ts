@@ -29,7 +29,34 @@ export const SUITES = {
 } as const;
 
 /** The files and folders that take most of the time. `deno task test` omits them, unless it gets `--all` or `--filter`. */
-export const SLOW: readonly string[] = [];
+export const SLOW: readonly string[] = [
+  "scenarios/backups/clusters_test.ts",
+  "scenarios/backups/command_output_test.ts",
+  "scenarios/backups/command_watch_test.ts",
+  "scenarios/backups/commands_test.ts",
+  "scenarios/backups/empty_test.ts",
+  "scenarios/backups/expiry_test.ts",
+  "scenarios/backups/formats_test.ts",
+  "scenarios/backups/giving_way_test.ts",
+  "scenarios/backups/monthly_test.ts",
+  "scenarios/backups/schedule_test.ts",
+  "scenarios/backups/sweep_test.ts",
+  "scenarios/backups/tenancy_test.ts",
+  "scenarios/copies/interruptions_test.ts",
+  "scenarios/copies/nightly_refresh_test.ts",
+  "scenarios/copies/restore_points_test.ts",
+  "scenarios/load/backlog_test.ts",
+  "scenarios/load/rate_limits_test.ts",
+  "scenarios/load/waiting_test.ts",
+  "scenarios/recovery/former_ids_test.ts",
+  "scenarios/recovery/loss_interruptions_test.ts",
+  "scenarios/recovery/lost_server_test.ts",
+  "scenarios/recovery/recover_command_test.ts",
+  "scenarios/recovery/skip_backups_test.ts",
+  "scenarios/recovery/successors_test.ts",
+  "scenarios/recovery/timelines_test.ts",
+  "simulation/",
+];
 
 type Suite = keyof typeof SUITES;
 
