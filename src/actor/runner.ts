@@ -37,7 +37,6 @@ import { OperationError } from "../resource/stores/backoff.ts";
 import type { SecretStore } from "../resource/stores/secret_store.ts";
 import type { PollNeed, View } from "../resource/view.ts";
 import { type Operation, READS, type TopState } from "../resource/vocabulary.ts";
-import { backoffMs } from "../util/backoff.ts";
 import { type Clock, MAX_TIMER_MS, NEVER, type TimerId } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
 import type { Random } from "../util/random.ts";
@@ -86,8 +85,8 @@ export interface RunnerEnv {
   readonly onTransition: (transition: Transition) => void;
   readonly inspect?: ((inspection: InspectionEvent) => void) | undefined;
   readonly history?: Pick<ActorHistory, "step" | "restarted"> | undefined;
-  /** Called when an actor crashes. `crashes` counts consecutive crashes. */
-  readonly onCrash: (runner: ActorRunner, error: unknown, crashes: number) => void;
+  /** Called when an actor crashes, `uptimeMs` after its start. It stays stopped until a call of `restartAfter`. */
+  readonly onCrash: (runner: ActorRunner, error: unknown, uptimeMs: number) => void;
   /** Called when a resource change is reconciled from the cache, without a provider call. */
   readonly onCacheHit: () => void;
   /**
@@ -101,11 +100,6 @@ export interface RunnerEnv {
   /** Called when an operation starts, and when it ends, before the actor takes its next step. */
   readonly onOperation: (runner: ActorRunner) => void;
 }
-
-const RESTART = { baseMs: 1_000, capMs: 60_000 };
-
-/** Uptime after which an actor's crash count resets, in milliseconds. */
-const HEALTHY_MS = 300_000;
 
 /** Manages the actor of one resource. */
 export class ActorRunner implements Host {
@@ -143,7 +137,6 @@ export class ActorRunner implements Host {
   #unreadAt = NEVER;
   /** True until a new actor takes its first step. False if the actor resumed from hibernation. */
   #firstStep = true;
-  #crashes = 0;
   /**
    * Where this runner is registered as waiting to read its database (see `RunnerEnv.pollDemand`). Each
    * provider account has its own, so it is stored in case the resource changes accounts before the runner
@@ -222,7 +215,12 @@ export class ActorRunner implements Host {
     this.#wake("resync");
   }
 
-  /** Starts a new actor, replacing any running one. This is also how the runner handles a crash. */
+  /** Starts a new actor in place of a crashed one, after `ms` milliseconds. */
+  restartAfter(ms: number): void {
+    this.#setTimer(ms);
+  }
+
+  /** Starts a new actor, replacing any running one. */
   #startActor(): void {
     const { clock, inspect } = this.env;
     this.#stopActor();
@@ -477,16 +475,13 @@ export class ActorRunner implements Host {
     actor?.stop();
   }
 
-  /** Stops the actor, and restarts it after a growing delay, so that a lasting bug causes no tight loop. */
+  /** Stops the actor, and tells the supervisor, which decides when it restarts. */
   #crashed(error: unknown): void {
-    const { clock, random } = this.env;
     this.#stopActor();
     this.#releasePermit();
     this.hibernating = false;
     this.stores.resource.actorCrashed();
-    if (clock.monotonic() - this.#startedAt > HEALTHY_MS) this.#crashes = 0;
-    this.#setTimer(backoffMs(RESTART, this.#crashes++, random));
-    this.env.onCrash(this, error, this.#crashes);
+    this.env.onCrash(this, error, this.env.clock.monotonic() - this.#startedAt);
   }
 }
 

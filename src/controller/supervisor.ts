@@ -1,6 +1,6 @@
 /**
- * Starts and stops one actor per resource, and routes watch events and poll results to the actors. A failure
- * in one actor does not affect the others.
+ * Starts and stops one actor per resource, and routes watch events and poll results to the actors. If an actor
+ * crashes, the supervisor restarts it after a backoff, and the others keep running.
  *
  * @module
  */
@@ -9,6 +9,7 @@ import type { Cluster } from "../kube/port.ts";
 import type { ExternalDatabase, ObjectKey } from "../api/schema.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
+import { backoffMs } from "../util/backoff.ts";
 import { messageOf } from "../util/text.ts";
 import { pause, sleep } from "../util/wait.ts";
 import type { ProviderError } from "../providers/provider.ts";
@@ -73,11 +74,16 @@ const CLOCK_JUMP_MS = 60_000;
 /** Interval between checks for busy actors during shutdown, in milliseconds. */
 const DRAIN_STEP_MS = 20;
 const MAX_TOMBSTONES = 10_000;
+const RESTART = { baseMs: 1_000, capMs: 60_000 };
+/** Uptime after which an actor's crash count resets, in milliseconds. */
+const HEALTHY_MS = 300_000;
 
 /** Holds one {@linkcode ActorRunner} per resource, keyed by UID. */
 export class Supervisor {
   readonly #o: SupervisorOptions;
   readonly #runners = new Map<string, ActorRunner>();
+  /** How often each runner's actor has crashed in a row. */
+  readonly #crashes = new WeakMap<ActorRunner, number>();
   readonly #queue: WorkQueue;
   readonly #env: RunnerEnv;
   readonly #drifts: DriftMetrics;
@@ -112,17 +118,8 @@ export class Supervisor {
       ...options,
       slots: new ReconcileQueue(options.clock, (object) => options.classes.accountOf(object)),
       onTransition: (t) => options.tracer.within(t.object.metadata.uid, () => this.#transition(t)),
-      onCrash: (runner, error, crashes) => {
-        options.observer.onCrash(runner);
-        options.metrics.crash();
-        options.history?.crashed(runner.object.metadata.uid, error);
-        reportCrash(options.operationEnv(runner.object), runner.object, error, crashes, this.#stopped.signal);
-        options.tracer.end(runner.object.metadata.uid);
-      },
-      onCacheHit: () => {
-        options.metrics.cache(true);
-        options.history?.cacheHit();
-      },
+      onCrash: (runner, error, uptimeMs) => this.#restartCrashed(runner, error, uptimeMs),
+      onCacheHit: () => options.metrics.cache(true),
       pollDemand: (object) => options.classes.accountOf(object).poller.demand,
       onFinal: (runner, ctx) => this.#final(runner, ctx),
       onOperation: (runner) => options.observer.onProgress(runner),
@@ -333,6 +330,20 @@ export class Supervisor {
     const { poller } = this.#o.classes.accountOf(object);
     // Before the account's first list, a poll is coming anyway.
     if (Number.isFinite(poller.listedAt)) poller.requestPoll();
+  }
+
+  /** Restarts a crashed actor after a growing delay, so that a lasting bug causes no tight loop. */
+  #restartCrashed(runner: ActorRunner, error: unknown, uptimeMs: number): void {
+    const { random, observer, metrics, history, operationEnv, tracer } = this.#o;
+    const earlierCrashes = uptimeMs > HEALTHY_MS ? 0 : this.#crashes.get(runner) ?? 0;
+    this.#crashes.set(runner, earlierCrashes + 1);
+    runner.restartAfter(backoffMs(RESTART, earlierCrashes, random));
+
+    observer.onCrash(runner);
+    metrics.crash();
+    history?.crashed(runner.object.metadata.uid, error);
+    reportCrash(operationEnv(runner.object), runner.object, error, earlierCrashes + 1, this.#stopped.signal);
+    tracer.end(runner.object.metadata.uid);
   }
 
   /** Tells the waiting resources and the classes that a resource has changed. They react in a later tick. */

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { FINALIZER } from "../../src/api/constants.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import { API_ERRORS } from "../../src/providers/simulated/faults.ts";
@@ -27,6 +27,21 @@ Deno.test("article: idempotency: a failed status update after the create leads t
     // The new process has never seen the database's ID, so it must find the database by its tags.
     operator.restart();
     world.cluster.fault = () => {}; // The API server works again.
+    await world.available("orders");
+
+    assertEquals(world.cloud.databases(), [databaseOf(world, "orders")]);
+  }));
+
+Deno.test("article: idempotency: an actor that crashes after the create is restarted, and creates no second database", () =>
+  withOperator({ clientTokens: false }, async (world, { operator: { supervisor } }) => {
+    world.waive("operator-bug", "The test crashes an actor");
+    world.refuse("patchStatus", new KubeError("server", "etcd is unavailable"));
+    const { uid } = world.cluster.create("default", "orders").metadata;
+    await world.waitFor(() => world.cloud.databases().length === 1);
+
+    assert(supervisor.runner(uid)!.crash(new Error("A planted bug")));
+    assertEquals(world.get("orders")?.status?.providerId, undefined);
+    world.cluster.fault = () => {};
     await world.available("orders");
 
     assertEquals(world.cloud.databases(), [databaseOf(world, "orders")]);

@@ -84,6 +84,26 @@ Deno.test("a crashing actor is reported once, restarts with backoff and does not
     assertEquals(world.get(bad!)?.status?.lastHandledReconcile, "1");
   }));
 
+Deno.test("the delay before a restart grows for each actor, and resets after five healthy minutes", () =>
+  withOperator({}, async (world, { operator: { supervisor } }) => {
+    world.waive("operator-bug", "The test crashes an actor");
+    await fleet(world, ["orders", "billing"]);
+    /** Crashes an actor, and returns how long its resource takes to recover, in virtual milliseconds. */
+    const crash = async (name: string) => {
+      const crashedAt = world.clock.monotonic();
+      supervisor.runner(world.get(name)!.metadata.uid)!.crash(new Error("injected defect"));
+      await world.reaches(name, "Synced", "Unknown/ActorFailed");
+      await world.reaches(name, "Synced", "True/Available", 2 * MINUTE);
+      return world.clock.monotonic() - crashedAt;
+    };
+    for (let i = 0; i < 5; i++) await crash("orders");
+    assert(await crash("billing") < 2_000, "another actor's crashes do not count");
+    await world.run(4 * MINUTE);
+    assert(await crash("orders") >= 16_000, "four minutes are not enough");
+    await world.run(6 * MINUTE);
+    assert(await crash("orders") < 2_000, "the delay has reset");
+  }));
+
 Deno.test("force-removing a resource stops its crashing actor", () =>
   inWorld({}, async (world) => {
     const { operator, bad } = await withDefect(world);
