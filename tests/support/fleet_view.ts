@@ -9,7 +9,7 @@ const EMPTY_SUMMARY: OperatorSummary = {
   configurations: {},
   flow: [],
   actors: { running: 0, hibernating: 0, queued: 0, crashed: 0, finished: 0 },
-  totals: { restarts: 0, cacheHits: 0, providerCalls: 0 },
+  totals: { restarts: 0 },
 };
 
 /** Returns a view of the given rows and orphans. */

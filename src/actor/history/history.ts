@@ -59,7 +59,7 @@ type Summary = Record<"events" | "guards" | "via", string[]>;
 /** The history recorder that all actors share. */
 export class ActorHistory {
   /** Counts for all actors, since the process started. */
-  readonly totals = { restarts: 0, cacheHits: 0, providerCalls: 0 };
+  readonly totals = { restarts: 0 };
   readonly #live = new Map<string, ResourceHistory>();
   readonly #gone = new Map<string, ResourceHistory>();
   /**
@@ -215,15 +215,9 @@ export class ActorHistory {
   cloudCall(account: string, call: ProviderCall): void {
     this.#guarded(() => {
       const { calls, failures } = this.tally(account);
-      this.totals.providerCalls++;
       calls.add(call.verb);
       if (call.outcome !== "ok" && call.outcome !== "absent") failures.add(call.outcome);
     });
-  }
-
-  /** Counts a reconcile that the cache answered. */
-  cacheHit(): void {
-    this.totals.cacheHits++;
   }
 
   crashed(uid: string, error: unknown): void {

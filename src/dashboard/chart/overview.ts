@@ -11,15 +11,15 @@ import { type Arrow, type Box, type Diagram, LINE, type Rect, wrap } from "./dia
 /** The position of each top-level state, chosen so that all arrows are straight and none cross. */
 const POSITIONS: Record<TopState, Rect> = {
   Pending: { x: 50, y: 28, width: 470, height: 96 },
-  Creating: { x: 190, y: 190, width: 330, height: 96 },
-  Available: { x: 50, y: 342, width: 470, height: 96 },
-  Drifted: { x: 724, y: 28, width: 148, height: 410 },
-  Deleting: { x: 50, y: 512, width: 470, height: 96 },
-  Finalized: { x: 684, y: 512, width: 188, height: 96 },
+  Creating: { x: 190, y: 168, width: 330, height: 88 },
+  Available: { x: 50, y: 292, width: 470, height: 80 },
+  Drifted: { x: 724, y: 28, width: 148, height: 344 },
+  Deleting: { x: 50, y: 434, width: 470, height: 96 },
+  Finalized: { x: 684, y: 434, width: 188, height: 96 },
 };
 
 /** The dashed frame around the states before deletion. An arrow from the frame applies to all of them. */
-const FRAME: Rect = { x: 12, y: 10, width: 876, height: 446 };
+const FRAME: Rect = { x: 12, y: 10, width: 876, height: 380 };
 
 /** The states that a resource normally passes through, and the position of the vertical arrows between them. */
 const NORMAL_PATH = ["Pending", "Creating", "Available", "Deleting", "Finalized"];

@@ -99,7 +99,7 @@ export interface FleetSummary extends FleetCounts {
   readonly flow: readonly TransitionFlow[];
   readonly actors: Readonly<Record<ActorActivity, number>>;
   /** Counts since the operator started. A cache hit is a reconcile that needed no provider call. */
-  readonly totals: Readonly<Record<"restarts" | "cacheHits" | "providerCalls", number>>;
+  readonly totals: { readonly restarts: number };
 }
 
 /** What an actor is doing. A hibernating actor is stopped while idle, and a crashed one awaits its restart. */

@@ -20,8 +20,7 @@ import { mayStartCopy, mustEndTransfer } from "../guards/transfer.ts";
 export const TRANSFER_EVENTS = {
   "request.refused": "The request is invalid or has expired, or the resource is suspended or ObserveOnly.",
   "request.check": "The request only asks whether the transfer would work.",
-  "request.new":
-    "A request was confirmed, the spec asks for a copy that has not been made, or a backup or trial is due.",
+  "request.new": "A request was confirmed, or a copy, backup or trial is due.",
   "transfer.queued": "One of the transfer's servers has reached its limit of Jobs.",
   "transfer.due": "The transfer has its turn.",
   "job.created": "The Job exists, and is still starting.",

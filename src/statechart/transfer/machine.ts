@@ -213,7 +213,7 @@ export const transferMachine = chart.createMachine({
       // A message means that the last try was blocked, for example by an open session.
       dueAt: (ctx) =>
         transferOf(ctx).message === undefined ? NOW : ctx.backoff.transferStepAt + COMMIT_RETRY_MS,
-      synced: (ctx) => progress(ctx, transferOf(ctx).message ?? "Making the target live."),
+      synced: (ctx) => progress(ctx, transferOf(ctx).message ?? "Committing the result."),
       on: followedBy("transfer.committed", "transfer.interrupted"),
     }),
     aborting: step("abortTransfer", {

@@ -112,7 +112,7 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
       await page.waitForFunction(() =>
         document.querySelector("#chart-heading")?.textContent?.startsWith("Step")
       );
-      const newest = Number((await textOf(page, "#chart-heading")).slice("Step ".length));
+      const newest = parseInt((await textOf(page, "#chart-heading")).slice("Step ".length));
       const { history } = await operator.detail("orders");
       const until = history.entries.filter((entry) => entry.n <= newest);
       const expected = until.map((entry) => entry.to).reverse();
@@ -124,11 +124,14 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
         await page.keyboard.press("ArrowLeft");
       }
       assertEquals(shown, expected);
-      assertEquals(await textOf(page, "#chart-heading"), `Step ${history.entries[0]?.n}`);
+      assertEquals(
+        await textOf(page, "#chart-heading"),
+        `Step ${history.entries[0]?.n}: ${history.entries[0]?.to}`,
+      );
       await page.click(".controls button:nth-of-type(2)");
       await active(history.entries[1]?.to ?? "");
       await page.keyboard.press("Escape");
-      await page.waitForFunction(() => document.querySelector("#chart-heading")?.textContent === "Now");
+      await waitForText(page, "Now: Available.inSync", "#chart-heading");
     },
   );
 
@@ -247,7 +250,10 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
       await page.waitForSelector(".connection.lost");
       await page.click(".last-crash");
       await waitForText(page, "actor.crashed", ".step.selected");
-      await page.waitForSelector('.active[data-state="Available"]');
+      await page.waitForSelector('.active.down[data-state="Available"]');
+      for (const place of ["#chart-heading", ".step-summary", ".step.selected"]) {
+        await waitForText(page, "crashed in", place);
+      }
     },
   );
 

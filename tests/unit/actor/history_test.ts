@@ -205,7 +205,7 @@ Deno.test("frequent steps do not push a crash, drift or a move out of the histor
     const titles = titlesOf(of("orders"));
     const kept = ["Created", "Actor crashed", "Drift found", "Drift repaired", "Move started", "Moved"];
     assertEquals(titles.filter((title) => kept.includes(title)), kept);
-    assertEquals(titles.slice(-2), ["Update requested", "Available"]);
+    assertEquals(titles.slice(-3), ["Update requested", "Change noticed", "Available"]);
   }));
 
 Deno.test("history keeps only the most recently deleted resources", () =>
@@ -371,13 +371,41 @@ Deno.test("history names drift and its repair, but does not call a spec edit dri
     await world.run(3 * POLL_INTERVAL);
     world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 10 });
     await world.run(3 * POLL_INTERVAL);
-    assertEquals(titlesOf(of("orders")).slice(-4), [
+    assertEquals(titlesOf(of("orders")).slice(-6), [
       "Update requested",
+      "Change noticed",
       "Available",
       "Drift found",
+      "Change noticed",
       "Drift repaired",
     ]);
   }));
+
+const LATER_EVENTS: Record<string, (world: World) => unknown> = {
+  "a crash"(world) {
+    world.waive("operator-bug", "The test crashes an actor");
+    for (const runner of world.processes[0]!.operator.supervisor.runners) runner.crash(new Error("A bug"));
+  },
+  "a lost database": (world) => world.cloud.remove(databaseOf(world, "orders").id),
+  "drift": (world) => world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 10 }),
+  "an update": (world) => world.cluster.edit("default", "orders", { sizeGb: 30 }),
+};
+
+for (const [what, cause] of Object.entries(LATER_EVENTS)) {
+  Deno.test(`the timeline keeps an earlier edit, but not as the cause of ${what}`, () =>
+    inWorld({}, async (world) => {
+      const { of } = withHistory(world);
+      await provision(world);
+      world.cluster.edit("default", "orders", { paused: false });
+      await world.run(MINUTE);
+      const [edit] = timelineOf(of("orders"));
+      cause(world);
+      await world.run(2 * POLL_INTERVAL);
+      const timeline = timelineOf(of("orders"));
+      assertEquals(timeline.filter(({ notes }) => notes.join().includes("spec.paused")), [edit]);
+      assert(timeline[0]!.entries[0]!.n > edit!.entries[0]!.n, "nothing happened after the edit");
+    }));
+}
 
 Deno.test("history names the cause of a restart, and does not count waking as one", () =>
   inWorld({}, async (world) => {

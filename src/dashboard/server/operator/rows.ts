@@ -6,8 +6,10 @@
 import { TAG } from "../../../api/constants.ts";
 import { type FirstId, recordedFirstId, sourceFirstIdOf } from "../../../api/provider_id.ts";
 import type { Condition } from "../../../api/schema.ts";
+import { isScheduled } from "../../../api/transfer.ts";
+import { kindOf } from "../../../resource/conditions/transfer.ts";
 import type { Clock } from "../../../util/clock.ts";
-import { statePathOf } from "../../../statechart/snapshot.ts";
+import { activeOf, statePathOf } from "../../../statechart/snapshot.ts";
 import type { ActorRunner } from "../../../actor/runner.ts";
 import { type Database, isLeftBehind } from "../../../providers/provider.ts";
 import type { ProviderAccount } from "../../../account/account.ts";
@@ -135,7 +137,10 @@ export function currentCondition(
 ): ConditionValue | undefined {
   // Use the actor's conditions only while it runs (has a snapshot). After a crash, they are outdated.
   const reported = type === "Ready" ? report?.ready : report?.synced;
-  const now = snapshot && (type === "Ready" || type === "Synced") ? reported : undefined;
+  // The status keeps its conditions during a scheduled backup or trial, so the dashboard does too.
+  const isRoutine = snapshot && reported?.reason === "BackingUp" &&
+    isScheduled(kindOf(activeOf(snapshot).context));
+  const now = snapshot && !isRoutine && (type === "Ready" || type === "Synced") ? reported : undefined;
   if (now !== undefined && now.message !== "") return now;
   const stored = storedCondition(object, type);
   return stored === undefined ? now : {

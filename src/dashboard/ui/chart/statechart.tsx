@@ -54,7 +54,6 @@ export function Statechart({ summary, frame }: Live): JSX.Element {
           </Link>
         ))}
       </nav>
-      <p class="muted">{diagram.description}</p>
       {diagram.normalPath && (
         <p>
           <b>{diagram.normalPath}</b>
@@ -66,6 +65,7 @@ export function Statechart({ summary, frame }: Live): JSX.Element {
       <div ref={scroller} class="frame" tabIndex={0} role="group" aria-label="Diagram">
         <LiveDiagram key={diagram.path} diagram={diagram} summary={summary} frame={frame} />
       </div>
+      <p class="muted">{diagram.description}</p>
     </div>
   );
 }
@@ -85,7 +85,7 @@ function LiveDiagram({ diagram, summary, frame }: Live & { readonly diagram: Dia
   }
 
   function highlightOf(path: string, active: boolean): string {
-    if (active) return frame?.down ? "active down" : "active";
+    if (active) return frame?.down || frame?.crashed ? "active down" : "active";
     return visited.some((state) => isIn(state, path)) ? "visited" : "";
   }
 

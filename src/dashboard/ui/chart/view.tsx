@@ -45,26 +45,16 @@ export function ChartView(): JSX.Element {
 
 function Totals({ actors, totals }: FleetSummary): JSX.Element {
   return (
-    <div class="totals">
-      <section class="panel">
-        <h2>Actors now</h2>
-        <dl class="stats">
-          <Stat name="Running">{count(actors.running)}</Stat>
-          <Stat name="Hibernating">{count(actors.hibernating)}</Stat>
-          {actors.queued > 0 && <Stat name="Queued">{count(actors.queued)}</Stat>}
-          <Stat name="Crashed">{count(actors.crashed)}</Stat>
-        </dl>
-        <p class="muted">An idle actor hibernates until something changes.</p>
-      </section>
-      <section class="panel">
-        <h2>Since the operator started</h2>
-        <dl class="stats">
-          <Stat name="Cache hits">{count(totals.cacheHits)}</Stat>
-          <Stat name="Provider calls">{count(totals.providerCalls)}</Stat>
-          <Stat name="Actor restarts">{count(totals.restarts)}</Stat>
-        </dl>
-        <p class="muted">A cache hit is a reconcile without a call. Calls include polls and changes.</p>
-      </section>
-    </div>
+    <section class="panel">
+      <h2>Actors</h2>
+      <dl class="stats">
+        <Stat name="Running">{count(actors.running)}</Stat>
+        <Stat name="Hibernating">{count(actors.hibernating)}</Stat>
+        {actors.queued > 0 && <Stat name="Queued">{count(actors.queued)}</Stat>}
+        <Stat name="Crashed">{count(actors.crashed)}</Stat>
+        <Stat name="Restarts so far">{count(totals.restarts)}</Stat>
+      </dl>
+      <p class="muted">An idle actor hibernates until something changes.</p>
+    </section>
   );
 }

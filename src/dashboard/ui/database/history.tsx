@@ -10,10 +10,10 @@ import type {
 import { stepOf, topOf } from "../../../statechart/path.ts";
 import { stateColorClass } from "../state_color.ts";
 import { displayText } from "../text/safe.ts";
-import { count, duration, plural, timeOfDay } from "../text/format.ts";
+import { count, duration, timeOfDay } from "../text/format.ts";
 import { RelativeTime, TimeOfDay } from "../timestamps.tsx";
 import { CopyButton } from "../copy.tsx";
-import { historyText, triggerText } from "./steps.ts";
+import { historyText, inPlaceText, triggerText } from "./steps.ts";
 import { timelineOf } from "./timeline.ts";
 
 /** Props of {@linkcode History}. */
@@ -27,7 +27,7 @@ export interface HistoryProps {
 
 /** Lists the milestones, newest first. Each unfolds to its steps. */
 export function History({ history, headline, at, onSelect }: HistoryProps): JSX.Element {
-  const { entries, dropped } = history;
+  const { entries } = history;
   const crash = entries.findLast(({ event }) => event === "actor.crashed");
   // The history shortens long messages.
   const isNew = (note: string) => !headline?.startsWith(note.replace(/…$/, ""));
@@ -49,7 +49,6 @@ export function History({ history, headline, at, onSelect }: HistoryProps): JSX.
     <section class="panel history" aria-labelledby="history-heading" ref={list}>
       <div class="heading">
         <h2 id="history-heading">History</h2>
-        {dropped > 0 && <span class="muted">{plural(dropped, "step")} discarded</span>}
         <CopyButton text={() => historyText(history)} label="Copy history" />
       </div>
       {crash && (
@@ -107,7 +106,7 @@ function Step({ entry, selected, onSelect }: {
         )}
       </button>
       <p class="state-path">
-        {from === to && <span class="muted">stayed in</span>}
+        {from === to && <span class="muted">{inPlaceText(entry)}</span>}
         <StateName path={from} />
         {from !== to && (
           <>

@@ -3,8 +3,8 @@ import type { JSX } from "preact";
 import type { HistoryEntry } from "../../../actor/history/types.ts";
 import { Icon } from "../icons.tsx";
 import { displayText } from "../text/safe.ts";
-import { duration, timeOfDay } from "../text/format.ts";
-import { indexAt, triggerText } from "./steps.ts";
+import { timeOfDay } from "../text/format.ts";
+import { indexAt, transitionText, triggerText } from "./steps.ts";
 
 /** Props of {@linkcode HistoryControls}. */
 export interface HistoryControlsProps {
@@ -54,11 +54,7 @@ export function HistoryControls({ entries, at, onMove, onSelect }: HistoryContro
         ? (
           <p class="step-summary">
             <b>{timeOfDay(entry.at)}</b> <code>{triggerText(entry)}</code> {displayText(entry.cause)}
-            <span class="muted">
-              {entry.from === entry.to
-                ? ` · stayed in ${entry.from}`
-                : ` · ${entry.from || "start"} → ${entry.to} after ${duration(entry.durationMs)}`}
-            </span>
+            <span class="muted">{` · ${transitionText(entry)}`}</span>
           </p>
         )
         : (

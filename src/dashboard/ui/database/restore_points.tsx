@@ -42,7 +42,7 @@ export function RestorePoints({ row, restorePoints }: Props): JSX.Element | null
               {backup.monthly && " (monthly)"}
               {unready && ` (${displayText(unready)})`} · {kind === "Returned" ? "replaced" : "data from"}
               {" "}
-              <RelativeTime at={displayText(dataTime)} /> · {expiresAt === undefined ? "no expiry" : (
+              <RelativeTime at={displayText(dataTime)} /> · {expiresAt === undefined ? "kept for now" : (
                 <>
                   expires <RelativeTime at={displayText(expiresAt)} />
                 </>

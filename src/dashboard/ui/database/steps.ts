@@ -16,18 +16,24 @@ export interface Frame {
   /** The state that the selected history entry started from. Undefined if no entry is selected. */
   readonly from?: string | undefined;
   readonly via: readonly string[];
-  /** Whether the database is down, which overrides the color of the active state. */
+  /** Whether the database is down, which overrides the color of the active state. So does a crashed actor. */
   readonly down?: boolean;
+  readonly crashed?: boolean;
 }
 
 /** Returns the chart highlight for the current state. */
 export function presentFrame(detail: DatabaseDetail): Frame {
-  return { active: detail.activeState, via: [], down: isDown(detail.row) };
+  return {
+    active: detail.activeState,
+    via: [],
+    down: isDown(detail.row),
+    crashed: detail.actor === "crashed",
+  };
 }
 
 /** Returns the chart highlight for a history entry. */
-export function stepFrame({ from, via, to }: HistoryEntry): Frame {
-  return { active: to, from, via };
+export function stepFrame({ event, from, via, to }: HistoryEntry): Frame {
+  return { active: to, from, via, crashed: event === "actor.crashed" };
 }
 
 /**
@@ -55,6 +61,19 @@ export function triggerText({ event, guards }: HistoryEntry): string {
   return displayText(guards.length === 0 ? event : `${event} [${guards.join(", ")}]`);
 }
 
+/** Says what happened in the state of an entry that has no transition. */
+export function inPlaceText({ event }: HistoryEntry): string {
+  if (event === "actor.crashed") return "crashed in";
+  return event === "actor.restarted" ? "restarted after" : "stayed in";
+}
+
+/** Formats an entry's transition, or the state in which it happened. */
+export function transitionText(entry: HistoryEntry): string {
+  const { from, to, durationMs } = entry;
+  if (from === to) return `${inPlaceText(entry)} ${to}`;
+  return `${from || "start"} → ${to} after ${duration(durationMs)}`;
+}
+
 /** Formats a call, for example `cloud modify: ok after 200 ms – sizeGb 20`. */
 function callText(call: CallRecord): string {
   const detail = call.detail ? ` – ${displayText(call.detail)}` : "";
@@ -63,14 +82,11 @@ function callText(call: CallRecord): string {
 
 /** Formats an entry as lines of text: event and guards, transition, results. */
 function entryLines(entry: HistoryEntry): string[] {
-  const { at, n, cause, from, to, durationMs, ready, synced, repeated, results } = entry;
+  const { at, n, cause, ready, synced, repeated, results } = entry;
   const repeats = repeated ? ` (×${repeated + 1})` : "";
-  const transition = from === to
-    ? `stayed in ${to}`
-    : `${from || "start"} → ${to} after ${duration(durationMs)}`;
   return [
     `${at}  #${n}  ${triggerText(entry)}${repeats}${cause && `: ${displayText(cause)}`}`,
-    `    ${transition}; Ready ${ready}, Synced ${synced}`,
+    `    ${transitionText(entry)}; Ready ${ready}, Synced ${synced}`,
     ...results.flatMap(({ operation, outcome, detail, calls }) => [
       `    ${operation}: ${outcome}${detail ? ` – ${displayText(detail)}` : ""}`,
       ...calls.map((call) => `      ${callText(call)}`),
@@ -82,7 +98,7 @@ function entryLines(entry: HistoryEntry): string[] {
 export function historyText(history: HistoryAnswer): string {
   const { namespace, name, uid, dropped, entries } = history;
   const lines = [`History of ${namespace}/${name} (uid ${uid}), oldest first`];
-  if (dropped > 0) lines.push(`(${dropped} steps discarded)`);
+  if (dropped > 0) lines.push(`(${dropped} less important steps are not kept)`);
   let generation: number | undefined;
   for (const entry of entries) {
     if (entry.generation !== generation) lines.push("", `generation ${entry.generation}`);

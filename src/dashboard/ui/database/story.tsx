@@ -4,6 +4,7 @@ import type { ComponentChildren, JSX } from "preact";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
 import { Statechart } from "../chart/statechart.tsx";
 import { announcement } from "../live/model.ts";
+import { displayText } from "../text/safe.ts";
 import { History } from "./history.tsx";
 import { HistoryControls } from "./history_controls.tsx";
 import { type Frame, indexAt, moveSelection, stepFrame } from "./steps.ts";
@@ -14,7 +15,7 @@ export function Story({ history, present, health, headline, children }: {
   readonly present: Frame;
   readonly health: string;
   readonly headline?: string | undefined;
-  /** Shown beside the chart's heading. */
+  /** Shown below the chart's heading. */
   readonly children?: ComponentChildren;
 }): JSX.Element {
   const { entries } = history;
@@ -46,7 +47,10 @@ export function Story({ history, present, health, headline, children }: {
     <>
       <section class="panel chart-panel" aria-labelledby="chart-heading">
         <header>
-          <h2 id="chart-heading">{entry ? `Step ${entry.n}` : "Now"}</h2>
+          <h2 id="chart-heading" class={frame.crashed ? "danger" : undefined}>
+            {entry ? `Step ${entry.n}` : "Now"}: {frame.crashed && "crashed in "}
+            {displayText(frame.active)}
+          </h2>
           {children}
         </header>
         <Statechart frame={frame} />

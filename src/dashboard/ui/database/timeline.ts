@@ -1,21 +1,20 @@
 /**
- * Tells an actor's history as a timeline. The milestones are Kubernetes Events, drift, crashes and restarts.
+ * Tells an actor's history as a timeline. The milestones are changes, Kubernetes Events, drift, crashes and restarts.
  *
  * @module
  */
 import type { HistoryEntry, OperationRecord } from "../../../actor/history/types.ts";
-import { invokingPath } from "../../../statechart/path.ts";
 import { equal } from "../../../util/equal.ts";
 
 /** Something that happened to a resource. */
 export interface Milestone {
   readonly title: string;
-  /** The changes that caused it, and the texts of its Events. */
+  /** What changed at its last step, and the texts of that step's Events. */
   readonly notes: readonly string[];
   readonly warning: boolean;
   /** How often it happened in a row. */
   readonly times: number;
-  /** The steps that led to it, oldest first. Never empty. */
+  /** The steps since the previous milestone, oldest first. Never empty. */
   readonly entries: readonly HistoryEntry[];
 }
 
@@ -27,15 +26,16 @@ const TITLES: ReadonlyMap<string, string> = new Map(Object.entries({
   Locked: "Deleted, and kept until its purge",
 }));
 
-/** Returns the milestones, newest first. The steps since the last Event form one more. */
+/** Returns the milestones, newest first. The steps since the last milestone form one more. */
 export function timelineOf(entries: readonly HistoryEntry[]): Milestone[] {
   const milestones: Milestone[] = [];
   let steps: HistoryEntry[] = [];
   for (const entry of entries) {
     steps.push(entry);
-    if (eventsOf(entry).length === 0 && entry !== entries.at(-1)) continue;
-    const milestone = milestoneOf(steps, entry);
+    // A change is a milestone even without an Event. Otherwise, Monday's edit would seem to cause Friday's crash.
+    if (eventsOf(entry).length === 0 && entry.cause === "" && entry !== entries.at(-1)) continue;
     const [last] = milestones;
+    const milestone = milestoneOf(steps, entry, last);
     // A backup that fails every hour would otherwise bury everything else.
     if (last?.title === milestone.title && equal(last.notes, milestone.notes)) {
       milestones[0] = { ...last, times: last.times + milestone.times, entries: [...last.entries, ...steps] };
@@ -45,23 +45,24 @@ export function timelineOf(entries: readonly HistoryEntry[]): Milestone[] {
   return milestones;
 }
 
-function milestoneOf(entries: readonly HistoryEntry[], last: HistoryEntry): Milestone {
+function milestoneOf(entries: readonly HistoryEntry[], last: HistoryEntry, previous?: Milestone): Milestone {
   const events = eventsOf(last);
   const titles = events.map(({ reason }) => TITLES.get(reason) ?? inWords(reason));
   const texts = events.map(({ warning, note }) => warning ?? note ?? "");
   return {
-    title: [...new Set(titles)].join(" · ") || titleWithoutEvent(last),
-    notes: [...new Set([...entries.map(({ cause }) => cause), ...texts])].filter(Boolean),
+    title: [...new Set(titles)].join(" · ") || titleWithoutEvent(last, previous),
+    notes: [...new Set([last.cause, ...texts])].filter(Boolean),
     warning: events.some(({ warning }) => warning !== undefined),
     times: events.length > 0 ? 1 + (last.repeated ?? 0) : 1,
     entries,
   };
 }
 
-function titleWithoutEvent({ to, synced }: HistoryEntry): string {
+function titleWithoutEvent({ to, synced, cause }: HistoryEntry, previous?: Milestone): string {
   if (to === "Finalized") return "Finalized";
-  if (invokingPath(to) !== to) return inWords(synced);
-  return synced === "Available" ? "Matches the spec" : `Waiting: ${inWords(synced).toLowerCase()}`;
+  if (cause !== "") return "Change noticed";
+  if (synced === "Available") return "Matches the spec";
+  return previous?.title === inWords(synced) ? "Still waiting" : inWords(synced);
 }
 
 /** Returns a step's Kubernetes Events, and in the same form what only the history records. */

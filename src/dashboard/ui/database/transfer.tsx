@@ -86,6 +86,7 @@ function End({ label, name, place }: TransferEnd & { readonly label: string }): 
 }
 
 function Track({ kind, states, state }: TransferView): JSX.Element {
+  const changesData = !["Backup", "ScheduledBackup", "Trial"].includes(kind);
   return (
     <ol class="track" aria-label="States of the transfer">
       {states.map((each, index) => (
@@ -95,7 +96,7 @@ function Track({ kind, states, state }: TransferView): JSX.Element {
           aria-current={each === state ? "step" : undefined}
         >
           <span>{stepName(kind, each)}</span>
-          {each === COMMITTING && <small class="no-return">Point of no return</small>}
+          {each === COMMITTING && changesData && <small class="no-return">Point of no return</small>}
         </li>
       ))}
     </ol>

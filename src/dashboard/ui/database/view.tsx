@@ -24,6 +24,9 @@ import { Age, Countdown, RelativeTime } from "../timestamps.tsx";
 /** How long a transfer stays at the top of the page after its end, in milliseconds. */
 const RECENT_MS = 600_000;
 
+/** The reasons that only say that a transfer is in progress. */
+const TRANSFERRING = ["CopyQueued", "Copying", "Restoring", "Moving", "Recovering", "BackingUp"];
+
 /** The view at `/databases/{namespace}/{name}`. */
 export function DatabaseView({ namespace, name }: ResourceName): JSX.Element {
   const detail = database.value;
@@ -77,6 +80,9 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
   const health = healthOf(row);
   const { reason, message } = rowCondition(row);
   const headline = reason === "Available" ? undefined : message;
+  // Progress is shown in the transfer's panel instead of a banner. An aborting transfer needs its panel for the cause.
+  const isProgress = leading?.result === undefined && leading?.states.includes("committing") &&
+    TRANSFERRING.includes(reason) && message === row.synced?.message;
   return (
     <>
       <Crumbs namespace={row.namespace} />
@@ -103,16 +109,16 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
         </div>
         <CopyButton text={() => detailText(detail, now.value)} label="Copy as text" />
       </div>
-      {headline !== undefined && (
+      {headline !== undefined && !isProgress && (
         <div class={`panel lead tone-${health.tone}`}>
           <ReasonLink reason={reason} /> {displayText(headline)}
           {(reason === "ExternalMissing" || reason === "AwaitingRecovery") && <BestRestore {...detail} />}
         </div>
       )}
       <Replacement {...detail} />
-      <Summary {...detail} />
-      {leading && <Transfer transfer={leading} />}
+      {leading && <Transfer transfer={isProgress ? { ...leading, message } : leading} />}
       <div class="columns">
+        <Summary {...detail} />
         <Story history={history} present={presentFrame(detail)} health={health.label} headline={headline}>
           <ActorStats detail={detail} />
         </Story>

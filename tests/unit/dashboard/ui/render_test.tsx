@@ -10,10 +10,11 @@ import type { DatabaseDetail, FleetOverview } from "../../../../src/dashboard/mo
 import type { FleetView } from "../../../../src/dashboard/server/api/view.ts";
 import { detailOf } from "../../../../src/dashboard/server/operator/detail.ts";
 import { fleetRows } from "../../../../src/dashboard/server/operator/rows.ts";
-import { DAY } from "../../../scenarios/backups/backup_rig.ts";
+import { type BackupRig, backupTest, DAY } from "../../../scenarios/backups/backup_rig.ts";
 import { lossTest } from "../../../scenarios/recovery/loss_rig.ts";
 import { systemClock } from "../../../../src/util/clock.ts";
 import { provision } from "../../../support/fleet.ts";
+import { requestTransfer } from "../../../support/transfers/requests.ts";
 import { inWorld } from "../../../support/world.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { REASON_MEANINGS } from "../../../../src/resource/conditions/reasons.ts";
@@ -168,11 +169,51 @@ Deno.test("the database view shows the active state, fields, conditions, next ac
   }
 });
 
+/** Returns what the API says about the first resource. */
+function detailIn({ world, history }: Pick<BackupRig, "world" | "history">): DatabaseDetail {
+  const [runner] = world.processes[0]!.operator.supervisor.runners;
+  return detailOf(runner!, history.of(runner!.object.metadata.uid)!.toJSON(), world.clock);
+}
+
+backupTest("no step of a scheduled backup or its trial looks like a problem", {}, async (rig) => {
+  const details: DatabaseDetail[] = [];
+  // Each step writes its phase to the status.
+  rig.world.cluster.fault = ({ verb }) => {
+    if (verb === "patchStatus" && rig.status().internal?.wasReady) details.push(detailIn(rig));
+  };
+  await rig.backedUp();
+  const commits = details.filter(({ activeState }) => activeState.endsWith(".committing"));
+  assertEquals(
+    new Set(commits.map(({ transfers }) => transfers![0]!.kind)),
+    new Set(["ScheduledBackup", "Trial"]),
+  );
+  for (const detail of details) {
+    fleet([detail.row]);
+    const html = await show("/databases/default/orders", detail);
+    assertEquals(html.match(/panel lead|class="False"|no-return/g), null, detail.activeState);
+  }
+});
+
+backupTest("a restore's page gives its progress once, in the transfer's panel", {}, async (rig) => {
+  requestTransfer(rig.transfers, "orders", { kind: "Restore", point: `backup/${await rig.backedUp()}` });
+  await rig.world.waitFor(() => rig.status().transfer?.phase === "Filling");
+  const detail = detailIn(rig);
+  fleet([detail.row]);
+  const html = await show("/databases/default/orders", detail);
+  assertEquals(html.split(detail.transfers![0]!.message!).length - 1, 1);
+  assertEquals(html.match(/panel lead|no-return/g), ["no-return"]);
+});
+
+Deno.test("the chart shows a crashed actor before the status does", async () => {
+  fleet();
+  const html = await show("/databases/shop/orders", { ...sampleDetail(sampleRow()), actor: "crashed" });
+  assertStringIncludes(html, 'class="active down"');
+});
+
 lossTest("a lost database's page gives the cause once, and claims no field to be in sync", async (rig) => {
   await rig.ask({ kind: "Backup" });
   await rig.lose();
-  const [runner] = rig.world.processes[0]!.operator.supervisor.runners;
-  const detail = detailOf(runner!, rig.history.of(runner!.object.metadata.uid)!.toJSON(), rig.world.clock);
+  const detail = detailIn(rig);
   fleet([detail.row]);
   const html = await show("/databases/default/orders", detail);
   assertNotMatch(html, /panel transfer|database found/);

@@ -170,7 +170,7 @@ export function sampleSummary(rows: readonly FleetRow[], now = NOW): OperatorSum
     accounts: sampleAccounts(now),
     configurations: Object.fromEntries(byState.map(([path, { length }]) => [path, length])),
     actors: { running: 0, hibernating: rows.length, queued: 0, crashed: 0, finished: 0 },
-    totals: { restarts: 2, cacheHits: 5_120, providerCalls: 840 },
+    totals: { restarts: 2 },
     flow: [
       { from: "Pending", to: "Creating", total: 311, lastMinute: 4 },
       { from: "Creating", to: "Available", total: 309, lastMinute: 7 },

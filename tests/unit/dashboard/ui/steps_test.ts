@@ -18,10 +18,11 @@ Deno.test("history navigation stops at the oldest entry and at the current state
   assertEquals(moveSelection(entries.slice(4), 2, 1), 6);
 });
 
-Deno.test("the timeline folds each step into the next Event, newest first", () => {
+Deno.test("the timeline folds each step into the next Event or change, newest first", () => {
   assertEquals(timelineOf(sampleHistory()).map(({ title, entries }) => [title, entries.map(({ n }) => n)]), [
-    ["Matches the spec", [8, 9]],
-    ["Update requested", [3, 4, 5, 6, 7]],
+    ["Change noticed", [8, 9]],
+    ["Update requested", [7]],
+    ["Change noticed", [3, 4, 5, 6]],
     ["Created", [1, 2]],
   ]);
 });
@@ -82,4 +83,11 @@ Deno.test("the timeline counts equal milestones in a row", () => {
   const crash = { ...sampleHistory()[0]!, event: "actor.crashed", cause: "one" };
   const entries = [crash, { ...crash, repeated: 2 }, { ...crash, cause: "another" }];
   assertEquals(timelineOf(entries).map(({ times }) => times), [1, 4]);
+});
+
+Deno.test("the timeline names a lasting problem once", () => {
+  const waiting = { ...sampleHistory()[0]!, synced: "AwaitingRecovery", cause: "", results: [] };
+  const events = [{ reason: "AwaitingRecovery", warning: "The server is lost." }];
+  const reported = { ...waiting, results: [{ operation: "writeStatus", outcome: "ok", calls: [], events }] };
+  assertEquals(timelineOf([reported, waiting]).map(({ title }) => /recovery/.test(title)), [false, true]);
 });
