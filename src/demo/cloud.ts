@@ -51,7 +51,7 @@ export async function openDemoCloud(
     await checkPermissions();
     const clients = await findClients(signal);
     const version = clients?.version ?? USUAL_VERSION;
-    await print(`Downloading PostgreSQL ${version} and starting two servers...\n\n`);
+    await print(`Starting two PostgreSQL ${version} servers. Only the first start needs a download.\n\n`);
     return { simulated, clients, postgres: await ServerPair.start(version, { clock, random, signal }) };
   } catch (error) {
     if (options.cloud === "postgres" || signal.aborted) throw error;

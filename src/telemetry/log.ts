@@ -33,6 +33,7 @@ export type LogCode =
   | "DatabaseListFailed"
   | "LoginCheckFailed"
   | "DatabasePurged"
+  | "DatabaseReplaced"
   | "DatabaseUnreadable"
   | "DefaultClassChanged"
   | "UnrecordedDatabaseDeleted"

@@ -3,10 +3,13 @@
  *
  * @module
  */
+import { wrap } from "../../src/plugin/terminal/wrap.ts";
 import { systemClock } from "../../src/util/clock.ts";
 import { sleep } from "../../src/util/wait.ts";
 
 const READING_MS = 4_000;
+/** With its indent, a line fits 100 columns. */
+const TEXT_WIDTH = 97;
 
 /** Starts a scene. */
 export function heading(text: string): void {
@@ -15,7 +18,7 @@ export function heading(text: string): void {
 
 /** Explains what happens next. */
 export function say(text: string): void {
-  console.log("   %s", text);
+  for (const line of wrap(text, TEXT_WIDTH)) console.log("   %s", line);
 }
 
 /** Shows a state that an actor has entered. */

@@ -319,11 +319,10 @@ export async function clearId(run: OperationRun): Promise<void> {
 
   // A provisioning failure already has its own Event.
   if (written === undefined || lost === undefined) return;
-  emit(env, written, {
-    type: "Warning",
-    reason: "DatabaseReplaced",
-    action: "Recreate",
-    note: `Database ${quote(lost)} is missing and its data is gone. Creating ${newDatabaseText(object)}. ` +
-      (restoreAdvice(run.stores.context()) ?? "Restore the data from a backup."),
-  });
+  const note =
+    `Database ${quote(lost)} is missing and its data is gone. Creating ${newDatabaseText(object)}. ` +
+    (restoreAdvice(run.stores.context()) ?? "Restore the data from a backup.");
+  emit(env, written, { type: "Warning", reason: "DatabaseReplaced", action: "Recreate", note });
+  const { namespace, name, uid } = object.metadata;
+  env.log.log("warn", note, { code: "DatabaseReplaced", namespace, name, uid, providerId: lost });
 }

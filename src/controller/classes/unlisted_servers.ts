@@ -32,9 +32,10 @@ export function unlistedServerWarnings(
 
   return [...Map.groupBy(stranded, ({ identity }) => identity).values()].slice(0, MAX_WARNINGS).map(
     (group) => {
-      const { name, identity, endpoint = "address unknown" } = group[0]!;
-      return `Server ${identity} (${endpoint}) is not listed in the class's Secret, but has ${group.length} of its ` +
-        `resources, such as ${name}. If it still exists, add it with "kubectl edb server add ${className}". ` +
+      const { name, identity, endpoint = "an unknown address" } = group[0]!;
+      return `Server ${identity} (last seen at ${endpoint}) has ${group.length} of the class's resources, ` +
+        `such as ${name}, but every address in the class's Secret now leads to another server. ` +
+        `If the server still exists, add it with "kubectl edb server add ${className}". ` +
         "If it is lost, see docs/tasks/administrator/recover.md.";
     },
   );

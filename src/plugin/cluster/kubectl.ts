@@ -78,7 +78,11 @@ export class Kubectl {
 
   /** Reads a class that must exist. */
   async databaseClass(name: string): Promise<ExternalDatabaseClass> {
-    return JSON.parse(await this.#run("get", ["--", CLASSES, name]));
+    const text = await this.#run("get", ["--ignore-not-found", "--", CLASSES, name]);
+    if (text !== "") return JSON.parse(text);
+    throw new Error(
+      `There is no class "${name}". This command takes the name of a class, not of a database.`,
+    );
   }
 
   /** Lists the classes. */

@@ -15,3 +15,10 @@ export function table(header: readonly string[], rows: readonly string[][]): str
 export function ageOf(time: string, now: number): string {
   return formatDuration(Math.max(0, now - Date.parse(time)));
 }
+
+/** Returns how far ahead a time is. Days come with their hours, or a window of 7d would show as 6d at once. */
+export function timeLeft(time: string, now: number): string {
+  const ms = Math.max(0, Date.parse(time) - now);
+  const hours = Math.floor(ms / 3_600_000);
+  return hours < 48 ? formatDuration(ms) : `${Math.floor(hours / 24)}d${hours % 24}h`;
+}

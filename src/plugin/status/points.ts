@@ -5,16 +5,13 @@
  */
 import { formatQuantity } from "../../api/quantity.ts";
 import type { RestorePoint } from "../../api/restore_points.ts";
-import { formatDuration } from "../../util/format_duration.ts";
-import { ageOf, table } from "./format.ts";
+import { ageOf, table, timeLeft } from "./format.ts";
 
 /** Returns a header and one line for each point. With `verbose`, it has exact times instead of ages. */
 export function pointTable(points: readonly RestorePoint[], now: number, verbose = false): string[] {
   const exact = (time: string) => time.replace(/\.\d+Z$/, "Z");
   const past = verbose ? exact : (time: string) => ageOf(time, now);
-  const future = verbose
-    ? exact
-    : (time: string) => `in ${formatDuration(Math.max(0, Date.parse(time) - now))}`;
+  const future = verbose ? exact : (time: string) => `in ${timeLeft(time, now)}`;
   const backupColumns = points.some(({ kind }) => kind === "Backup") ? ["SIZE", "VERIFIED"] : [];
   return table(
     ["RESTORE POINT", "KIND", verbose ? "DATA FROM" : "AGE", "EXPIRES", ...backupColumns],

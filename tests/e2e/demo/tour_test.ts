@@ -26,6 +26,7 @@ Deno.test("the tour passes its checks, serves its statechart and prints what the
   await tour.finished;
   const output = tour.output().replaceAll(/\nPress Enter.*\n/g, "");
   assertStringIncludes(output, "exit 0");
+  assertEquals(output.split("\n").filter((line) => line.length > 100), []);
   const excerpt = codeBlocks(await readSection("README.md", "The statechart"))[0]!.text;
   const omittedLines = "(?: .*\\n)*";
   assertMatch(output, new RegExp(excerpt.split(/ *…\n/).map(RegExp.escape).join(omittedLines)));

@@ -398,3 +398,14 @@ Deno.test("pausing just as a lost database's ID is cleared prevents its replacem
     await world.run(6 * POLL_INTERVAL);
     assertEquals([world.condition("orders", "Synced"), world.cloud.databases()], ["False/Paused", []]);
   }));
+
+Deno.test("replacing a missing database logs one warning, which names the lost database", () =>
+  withOrders({}, async (world) => {
+    const { id } = databaseOf(world, "orders");
+    world.cloud.remove(id);
+    await world.run(4 * POLL_INTERVAL);
+    assert(databaseOf(world, "orders").id !== id);
+    const warnings = world.lines.filter(({ level }) => level === "warn");
+    assertEquals(warnings.length, 1);
+    assertEquals(world.logged("DatabaseReplaced").map((line) => line["providerId"]), [id]);
+  }));
