@@ -1,13 +1,13 @@
 /**
- * The idempotent create. It never creates a second database for a resource.
+ * Sends the create request, with the tags that make it idempotent.
  *
  * The provider can create a database whose ID never reaches the status: the response is lost, the status update fails,
- * or the operator crashes. The resource then still seems to need a database. So each request tags the database with
- * the resource's UID, and `create` searches for that tag before it sends another request. If the search finds a
- * database, the statechart records that database's ID instead.
+ * or the operator crashes. So each request tags the database with the resource's UID. The statechart searches for that
+ * tag, and records the database that src/resource/queries/discovery.ts finds instead of running `create` again.
  *
- * A provider can take a while to show a new database. The guard `mayCreate` waits for that, and each request also has
- * a client token, with which some providers recognize a repeat.
+ * Two defenses keep a second request from overtaking that search. The guard `mayCreate` waits until a new database
+ * would be visible, and `create` searches once more just before its request. Each request also has a client token, with
+ * which some providers recognize a repeat.
  *
  * @module
  */

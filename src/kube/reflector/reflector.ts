@@ -4,6 +4,9 @@
  * Versions of an object are delivered in order. A relist detects missed deletions. If a name is reused, the
  * old object's deletion is reported first. Failures are retried with backoff until the signal aborts.
  *
+ * The informer of client-node is not enough. It stops after most errors, and its relist compares names instead of UIDs,
+ * so a resource that was deleted and created again would look like an update.
+ *
  * @module
  */
 import type { ExternalDatabase } from "../../api/schema.ts";

@@ -32,6 +32,15 @@ Deno.test("a mutation reads the resource and the database only after it has a pe
     assertEquals([reads, calls()], [1, ["get", "modify"]]);
   }));
 
+Deno.test("the response to a mutation reaches the cache, so the status follows it without a read", () =>
+  withOrders({ modifyMs: MINUTE }, async (world) => {
+    const providerState = () => world.get("orders")?.status?.providerState;
+    const since = world.cloud.ledger.mark();
+    const { uid } = world.cluster.edit("default", "orders", { sizeGb: 50 }).metadata;
+    await world.waitFor(() => providerState() === "Modifying", MINUTE, 10);
+    assertEquals(world.cloud.ledger.calls({ uid, since }).map(({ verb }) => verb), ["get", "modify"]);
+  }));
+
 Deno.test("a queued delete is not sent to a database that changed owner", () =>
   inWorld({}, async (world) => {
     await occupyPermit(world);

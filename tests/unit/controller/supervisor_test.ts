@@ -1,8 +1,24 @@
 import { assert, assertEquals, assertObjectMatch } from "@std/assert";
+import { ActorHistory } from "../../../src/actor/history/history.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
-import { MINUTE, provision, withOrders } from "../../support/fleet.ts";
+import { databaseOf, fleet, MINUTE, provision, withOrders } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
+
+Deno.test("each resource has one actor, however often it is edited", () =>
+  inWorld({}, async (world) => {
+    const history = new ActorHistory(world.clock);
+    world.start({ history });
+    for (const name of await fleet(world, 2)) {
+      for (const sizeGb of [30, 40]) {
+        world.cluster.edit("default", name, { sizeGb });
+        await world.waitFor(() => databaseOf(world, name).sizeGb === sizeGb);
+      }
+      const { entries } = history.of(world.get(name)!.metadata.uid)!.toJSON();
+      const starts = entries.filter(({ from }) => from === "");
+      assertEquals(starts.length, 1, name);
+    }
+  }));
 
 Deno.test("reconciling a label change counts as a cache hit", () =>
   inWorld({}, async (world) => {

@@ -1,4 +1,15 @@
-/** Checks the safety invariants of docs/concepts/safety.md after every change in the cloud or the cluster. @module */
+/**
+ * Checks these guarantees of docs/concepts/safety.md after every change in the cloud or the cluster:
+ *
+ * - `S1`: a resource has at most one live database.
+ * - `S2`: no database is created for a resource that is gone.
+ * - `S3`: the operator changes and records only a database that the resource owns.
+ * - `S4`: the finalizer exists at each create, and stays until the database is cleaned up.
+ * - `S6`: the ID of a database that still exists stays in the status.
+ * - `S7`: the operator never changes a spec.
+ *
+ * @module
+ */
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import { idOnServer, serverOf } from "../../../../src/providers/provider.ts";

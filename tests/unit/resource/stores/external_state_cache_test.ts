@@ -47,8 +47,9 @@ Deno.test("invalidation keeps the data and lasts until a later read", () => {
 Deno.test("a failed or incomplete poll keeps the data, and the next read clears the error", () => {
   const cache = filledCache();
   cache.markUnlisted(200);
-  cache.error = { errorClass: "retryable", message: "Service unavailable" };
-  assertEquals(cache.observation, present(100));
+  const error = { errorClass: "retryable", message: "Service unavailable" };
+  cache.pollFailed(error);
+  assertEquals([cache.observation, cache.error], [present(100), error]);
   cache.put(present(300), 350);
   assertEquals<unknown[]>([cache.error, cache.unlistedAt], [undefined, -Infinity]);
 });
