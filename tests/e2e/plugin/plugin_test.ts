@@ -174,7 +174,6 @@ Deno.test("kubectl edb", async (t) => {
 
   await t.step("mistakes exit with 1", async () => {
     fails(await edb("status nothing"), /NotFound.*undo/);
-    fails(await edb("recover orders"), /name of a class/);
     fails(await edb("status orders --contxt=viewer"), /--contxt/);
     fails(await edb("copy orders --from=backup/latest"), /no restore point/);
     fails(await edb("copy shop"), /PostgreSQL/);

@@ -125,6 +125,10 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
     assertEquals(await secret(), initial);
     await refused(`server remove production ${one}`, "only server");
   });
+  await step("recover says that it takes a class", async () => {
+    assertStringIncludes(await edb(1, "recover orders"), "name of a class");
+  });
+
   await step("recover fails while the class has no server", async () => {
     await edb(0, `server remove production ${one} --lost`);
     await refused("recover production", "no usable server");

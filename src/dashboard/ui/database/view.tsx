@@ -116,9 +116,9 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
         </div>
       )}
       <Replacement {...detail} />
-      {leading && <Transfer transfer={isProgress ? { ...leading, message } : leading} />}
       <div class="columns">
         <Summary {...detail} />
+        {leading && <Transfer transfer={isProgress ? { ...leading, message } : leading} />}
         <Story history={history} present={presentFrame(detail)} health={health.label} headline={headline}>
           <ActorStats detail={detail} />
         </Story>
