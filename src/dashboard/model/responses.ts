@@ -98,7 +98,7 @@ export interface FleetSummary extends FleetCounts {
   /** How often resources moved between top-level states, in total and in the last minute. */
   readonly flow: readonly TransitionFlow[];
   readonly actors: Readonly<Record<ActorActivity, number>>;
-  /** Counts since the operator started. A cache hit is a reconcile that needed no provider call. */
+  /** Counts since the operator started. */
   readonly totals: { readonly restarts: number };
 }
 
