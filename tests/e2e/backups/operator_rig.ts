@@ -83,7 +83,7 @@ export async function startWorld(stack: AsyncDisposableStack) {
       return seriesOf(clusterId, metadata, asFirstId(status!.providerId!));
     },
     /** Returns the IDs in the status, oldest first. */
-    listed: async () => backupsIn((await ns.get("db"))!.status)?.map(({ id }) => id) ?? [],
+    backupsInStatus: async () => backupsIn((await ns.get("db"))!.status)?.map(({ id }) => id) ?? [],
     lists: (ids: readonly string[]) =>
       ns.waitFor(
         "db",
@@ -91,13 +91,13 @@ export async function startWorld(stack: AsyncDisposableStack) {
         `backups ${ids}`,
       ),
     /** Returns the IDs of the folders that have this file. */
-    async stored(file: string = FILES.manifest): Promise<string[]> {
+    async backupsInBucket(file: string = FILES.manifest): Promise<string[]> {
       const keys = await bucket.list(await world.series());
       return keys.filter((key) => key.endsWith(file)).map((key) => key.split("/").at(-2)!);
     },
     /** Runs `work`, and returns the ID of the backup that follows from it. */
     async backupAfter(work: () => Promise<unknown>): Promise<string> {
-      const before = await world.listed();
+      const before = await world.backupsInStatus();
       await work();
       const { status } = await ns.waitFor(
         "db",

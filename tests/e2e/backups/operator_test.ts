@@ -89,7 +89,7 @@ async function dropped({ rig, app, ns, ...w }: World) {
 }
 
 async function damaged({ rig, app, bucket, ...w }: World) {
-  const [series, ids] = [await w.series(), await w.listed()];
+  const [series, ids] = [await w.series(), await w.backupsInStatus()];
   const key = (n: number, file: string) => `${series}/${ids[n]}/${file}`;
   const originals = new Map<string, Uint8Array>();
   const replace = async (key: string, change: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>) => {
@@ -112,7 +112,7 @@ async function damaged({ rig, app, bucket, ...w }: World) {
 }
 
 async function killed({ rig, ...w }: World) {
-  const before = await w.stored();
+  const before = await w.backupsInBucket();
   for (const victim of [STREAMER, STALLED]) {
     using _ = rig.jobs.stall(15);
     const answer = await w.ask({ kind: "Backup" });
@@ -132,16 +132,16 @@ async function killed({ rig, ...w }: World) {
     const { pid } = await w.process(OPERATOR);
     Deno.kill(pid, "SIGSTOP");
     stack.dispose();
-    await until("the upload", async () => (await w.stored(FILES.dump)).length > before.length);
-    await rig.restart(async () => assertEquals(await w.stored(), before));
+    await until("the upload", async () => (await w.backupsInBucket(FILES.dump)).length > before.length);
+    await rig.restart(async () => assertEquals(await w.backupsInBucket(), before));
     await answer("Complete");
   });
   await w.swept();
-  assertEquals(await w.stored(FILES.description), [...before, next]);
+  assertEquals(await w.backupsInBucket(FILES.description), [...before, next]);
 }
 
 async function restoreDuringTrial({ rig, bucket, ns, ...w }: World) {
-  const ids = await w.listed();
+  const ids = await w.backupsInStatus();
   const intent = { kind: "Restore", point: `backup/${ids[1]}` };
   const checked = await (await w.ask(intent))("Checked");
   assert(checked.phase === "Checked");
@@ -156,14 +156,18 @@ async function restoreDuringTrial({ rig, bucket, ns, ...w }: World) {
     await w.age();
     await w.configure({ verifyInterval: "0s" });
     await w.swept();
-    assertEquals(await w.stored(), [ids[1], ...ids.slice(-2)]);
+    assertEquals(await w.backupsInBucket(), [ids[1], ...ids.slice(-2)]);
     await stack.disposeAsync();
     await answer("Complete");
   });
   assertEquals(await w.rows(), 2);
   await w.swept();
   const { status } = await ns.reaches("db", "BackedUp", "True/BackedUp");
-  assertEquals([await w.stored(), await w.stored(FILES.trial), status!.internal?.scheduledTransfer], [
+  assertEquals([
+    await w.backupsInBucket(),
+    await w.backupsInBucket(FILES.trial),
+    status!.internal?.scheduledTransfer,
+  ], [
     [next],
     [],
     undefined,
@@ -171,7 +175,7 @@ async function restoreDuringTrial({ rig, bucket, ns, ...w }: World) {
 }
 
 async function undumpable({ app, ns, ...w }: World) {
-  const before = await w.listed();
+  const before = await w.backupsInStatus();
   await w.age();
   await app.admin("CREATE TABLE hidden ()");
   await w.configure({ interval: "1s" });
@@ -181,7 +185,7 @@ async function undumpable({ app, ns, ...w }: World) {
   );
   await w.swept();
   await ns.ready("db");
-  assertEquals(await w.stored(), before);
+  assertEquals(await w.backupsInBucket(), before);
   await app.admin("DROP TABLE hidden");
   // An attempt that began earlier can still fail, so end the backoff of each failure.
   await until("a retry succeeds", async () => {
@@ -193,7 +197,7 @@ async function undumpable({ app, ns, ...w }: World) {
 }
 
 async function unloadable({ app, bucket, ns, ...w }: World) {
-  const scheduled = (await w.listed()).at(-1)!;
+  const scheduled = (await w.backupsInStatus()).at(-1)!;
   await app.query(
     `CREATE FUNCTION ok() RETURNS boolean LANGUAGE plpgsql AS 'BEGIN PERFORM FROM orders; RETURN true; END';
     CREATE TABLE checked (n int CHECK (ok())); INSERT INTO checked VALUES (1);
@@ -218,12 +222,12 @@ async function unloadable({ app, bucket, ns, ...w }: World) {
 
 async function keys({ bucket, ns, ...w }: World) {
   await w.age();
-  const [old, key] = [await w.listed(), await generateX25519Identity()];
+  const [old, key] = [await w.backupsInStatus(), await generateX25519Identity()];
   const next = await w.backupAfter(() => w.useKeys(key));
   await w.verified(next);
   await w.classIs("False/UnreadableBackups");
   await w.swept();
-  assertEquals([await w.listed(), await w.stored()], [[next], [...old, next]]);
+  assertEquals([await w.backupsInStatus(), await w.backupsInBucket()], [[next], [...old, next]]);
   await w.configure({ keep: "90d" });
   await w.useKeys(key, bucket.secret.ageIdentity);
   await w.lists([...old, next]);
@@ -236,7 +240,7 @@ async function keys({ bucket, ns, ...w }: World) {
 }
 
 async function otherCluster({ bucket, ...w }: World) {
-  const [series, ids] = [await w.series(), await w.listed()];
+  const [series, ids] = [await w.series(), await w.backupsInStatus()];
   const [own] = ids;
   const foreign = newBackupId(0, "foreign");
   const signal = AbortSignal.timeout(120_000);
@@ -255,7 +259,7 @@ async function otherCluster({ bucket, ...w }: World) {
   await w.swept();
   await w.classIs("True/Available");
   await (await w.ask({ kind: "Restore", point: `backup/${foreign}` }))("Refused");
-  assertEquals([await w.listed(), await w.stored()], [ids, [foreign, ...ids]]);
+  assertEquals([await w.backupsInStatus(), await w.backupsInBucket()], [ids, [foreign, ...ids]]);
   await bucket.delete(`${series}/${foreign}/${FILES.manifest}`);
 }
 
@@ -277,7 +281,7 @@ async function outage({ rig, s3, app, ns, ...w }: World) {
 }
 
 async function otherTeam({ rig, bucket, ns, ...w }: World) {
-  const [series, ids] = [await w.series(), await w.listed()];
+  const [series, ids] = [await w.series(), await w.backupsInStatus()];
   await ns.deleteAll();
   await ns.kubectl(`delete namespace ${ns.name} --wait=false`);
   await until(
@@ -293,7 +297,7 @@ async function otherTeam({ rig, bucket, ns, ...w }: World) {
   const own = await w.backupAfter(() => ns.patch("db", { spec: { backupPolicy: "Scheduled" } }));
   await (await w.ask({ kind: "Restore", point: `backup/${ids.at(-1)}` }))("Refused");
   await w.swept();
-  assertEquals(await w.listed(), [own]);
+  assertEquals(await w.backupsInStatus(), [own]);
   assertEquals((await bucket.list(`${series}/${ids.at(-1)}/${FILES.manifest}`)).length, 1);
 }
 

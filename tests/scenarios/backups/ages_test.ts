@@ -26,39 +26,39 @@ backupTest("every write has the time of the last listed backup, until that expir
     const { lastBackupAt, restorePoints } = rig.status();
     agreements.add(lastBackupAt === restorePoints?.findLast(({ kind }) => kind === "Backup")?.dataTime);
   });
-  const backup = await rig.backedUp();
-  await rig.skip(DAY);
-  await rig.ask({ kind: "Backup" });
+  const backup = await rig.createWithBackup();
+  await rig.passTime(DAY);
+  await rig.runTransfer({ kind: "Backup" });
   await rig.world.run(SWEEP);
   assertStringIncludes(
     await runPlugin(rig.world, restore, `orders --from=backup/${backup} --yes`),
     "Restored",
   );
   rig.edit({ backupPolicy: "None" });
-  await rig.skip(DAY);
+  await rig.passTime(DAY);
   assertEquals(statusAge(rig), 1);
-  await rig.skip(15 * DAY);
+  await rig.passTime(15 * DAY);
   await rig.world.run(LIST);
   assertEquals([statusAge(rig), [...agreements]], [undefined, [true]]);
 });
 
 backupTest("a database that replaces a lost one does not inherit its last backup", {}, async (rig) => {
   const { world, status } = rig;
-  await rig.backedUp("orders", { onMissing: "Recreate" });
+  await rig.createWithBackup("orders", { onMissing: "Recreate" });
   const { providerId, lastBackupAt } = status();
   const seen = new Set<string | undefined>();
   world.store.listen(() => {
     if (status().providerId !== providerId) seen.add(status().lastBackupAt);
   });
   world.cloud.remove(providerId!);
-  await world.waitFor(() => rig.listed().length === 2, 3 * SWEEP, 1_000);
+  await world.waitFor(() => rig.backupsInStatus().length === 2, 3 * SWEEP, 1_000);
   assertEquals([seen.size, seen.has(lastBackupAt)], [2, false]);
 });
 
 backupTest("the ages are known while a new process cannot list the bucket", {}, async (rig) => {
-  await rig.backedUp();
-  await rig.skip(8 * DAY);
-  await rig.skip(DAY);
+  await rig.createWithBackup();
+  await rig.passTime(8 * DAY);
+  await rig.passTime(DAY);
   rig.process.crash();
   rig.bucket.fault = "down";
   rig.world.clock.jumpWall(2 * DAY);
@@ -72,7 +72,7 @@ for (
   const spec of [{ backupPolicy: "None" }, { managementPolicy: "ObserveOnly" }] as const
 ) {
   backupTest(`a resource with ${JSON.stringify(spec)} has no ages`, {}, async (rig) => {
-    await rig.backedUp();
+    await rig.createWithBackup();
     rig.edit(spec);
     await rig.world.run(SWEEP);
     assertEquals(ages(rig), []);
@@ -87,14 +87,14 @@ const STOPS: Record<string, (rig: BackupRig) => unknown> = {
 for (const [what, stop] of Object.entries(STOPS)) {
   backupTest(`the age keeps growing if ${what}, until the policy is None`, {}, async (rig) => {
     const { world } = rig;
-    await rig.backedUp();
-    await rig.skip(DAY);
+    await rig.createWithBackup();
+    await rig.passTime(DAY);
     stop(rig);
-    await rig.skip(2 * DAY);
+    await rig.passTime(2 * DAY);
     rig.process.crash();
     const next = rig.start();
     await world.run(SWEEP);
-    assertEquals([ages(rig, next), rig.stored().length], [[2, undefined], 2]);
+    assertEquals([ages(rig, next), rig.backupsInBucket().length], [[2, undefined], 2]);
     assertEquals(statusAge(rig), 2);
     const metrics = createMetrics({});
     metrics.attach(() => readOperator(next.operator, "working", world.clock));
@@ -112,6 +112,6 @@ backupTest("without trials, there is no age of verification", { verifyInterval: 
   rig.bucket.fault = "full";
   rig.create();
   await rig.world.available("orders");
-  await rig.skip(DAY);
+  await rig.passTime(DAY);
   assertEquals(ages(rig), [1, undefined]);
 });

@@ -88,7 +88,7 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
     create,
     verified,
     /** Creates a resource, and returns the ID of its first backup once that is verified. */
-    backedUp(name = "orders", spec: Partial<ExternalDatabaseSpec> = {}): Promise<string> {
+    createWithBackup(name = "orders", spec: Partial<ExternalDatabaseSpec> = {}): Promise<string> {
       create(name, spec);
       return verified(name);
     },
@@ -101,7 +101,7 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
       }
     },
     /** Makes a request, and returns the phase in which it ends. */
-    async ask(intent: TransferIntent, name = "orders", change: Partial<TransferRequest> = {}) {
+    async runTransfer(intent: TransferIntent, name = "orders", change: Partial<TransferRequest> = {}) {
       requestTransfer(transfers, name, intent, change);
       await world.waitFor(
         () => !isUnanswered(world.get(name)!) && !isOpen(status(name).transfer),
@@ -111,7 +111,7 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
       return status(name).transfer!.phase;
     },
     /** Moves the wall clock, and waits for what becomes due and for the sweep after that. */
-    skip(ms: number): Promise<void> {
+    passTime(ms: number): Promise<void> {
       world.clock.jumpWall(ms);
       return world.run(2 * SWEEP);
     },
@@ -129,9 +129,9 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
       [...bucket.objects.keys()].find((key) => key.endsWith(`${id}/${FILES[file]}`))!,
     edit: (spec: Partial<ExternalDatabaseSpec>) => world.cluster.edit("default", "orders", spec),
     /** The IDs of the backups in the status. */
-    listed: (name = "orders") => backupsIn(status(name))?.map(({ id }) => id) ?? [],
+    backupsInStatus: (name = "orders") => backupsIn(status(name))?.map(({ id }) => id) ?? [],
     /** The IDs of the backups that have a manifest, oldest first. */
-    stored: () => bucket.having(FILES.manifest).map((folder) => folder.split("/").at(-1)!),
+    backupsInBucket: () => bucket.having(FILES.manifest).map((folder) => folder.split("/").at(-1)!),
     backupsReady: () => classes.condition("gold", "BackupsReady"),
   };
 }

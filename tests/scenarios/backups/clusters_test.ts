@@ -55,10 +55,10 @@ lossTest("a rehearsal that erases its resource leaves production's data", async 
   using rehearsal = await rehearse(rig);
   await rehearsal.world.delete("orders");
   await rig.lose();
-  await rig.skip(2 * DAY);
+  await rig.passTime(2 * DAY);
   assertEquals(folder(rig, FIRST), before);
   assertEquals(folder(rig, NEIGHBOR).map(([key]) => key.split("/").at(-1)), [END_MARKER]);
-  rig.loseAll();
+  rig.loseServerAndCluster();
   await exitsWith(1, rig);
   assertEquals(rig.status().recoveryBlock, { clusters: [NEIGHBOR], point: `backup/${backup}` });
   await exitsWith(0, rig, `--ignore-cluster=${NEIGHBOR}`);
@@ -75,7 +75,7 @@ lossTest("recover notices a rehearsal's backup that is newer than the status", a
     if (verb === "patchStatus" && phase === "before" && !isAsked) throw new KubeError("network", "reset");
   };
   assertStringIncludes(await exitsWith(1, rig), NEIGHBOR);
-  assertEquals(rig.open(), ["a"]);
+  assertEquals(rig.writableServers(), ["a"]);
 });
 
 lossTest("a marker with another key blocks a recovery only if it is newer than the backup", async (rig) => {
@@ -85,7 +85,7 @@ lossTest("a marker with another key blocks a recovery only if it is newer than t
   await rig.lose();
   await exitsWith(1, rig);
   await rig.bringBack("a");
-  await rig.ask({ kind: "Backup" });
+  await rig.runTransfer({ kind: "Backup" });
   await rig.lose();
   await exitsWith(0, rig);
 });
@@ -108,14 +108,14 @@ lossTest(
     rig.configure({}, { recovery: { previousClusters: [FIRST] } });
     rig.start();
     await rig.world.available("orders");
-    assertEquals([rig.status().providerId, rig.listed()], [providerId, [backup]]);
+    assertEquals([rig.status().providerId, rig.backupsInStatus()], [providerId, [backup]]);
   },
 );
 
 lossTest("a new resource finds another cluster's backups that the last list lacks", async (rig) => {
   using _ = await neighborWith(rig, "sales");
   rig.create("sales");
-  await rig.waits("sales");
+  await rig.assertAwaitsRecovery("sales");
   await rig.world.run(LIST);
   const [other] = report(rig).otherClusters;
   assertEquals([other!.id, other!.databases, other!.server?.startsWith("x.")], [NEIGHBOR, 1, true]);
@@ -127,15 +127,15 @@ lossTest(
     using staging = await neighborWith(rig, "orders");
     await followSkipAdvice(staging.world);
     await rig.world.run(MINUTE);
-    await rig.ask({ kind: "Backup" });
-    const backup = rig.listed().at(-1);
+    await rig.runTransfer({ kind: "Backup" });
+    const backup = rig.backupsInStatus().at(-1);
     await staging.world.reaches("orders", "BackedUp", "True/BackedUp", SWEEP);
-    rig.loseAll();
+    rig.loseServerAndCluster();
     rig.configure({});
-    await rig.waits();
+    await rig.assertAwaitsRecovery();
     assertEquals([FIRST, NEIGHBOR].filter((id) => !rig.world.message("orders").includes(`"${id}"`)), []);
     rig.configure({}, { recovery: { previousClusters: [FIRST] } });
-    await rig.waits();
+    await rig.assertAwaitsRecovery();
     assertEquals(rig.status().recoveryPoint, `backup/${backup}`);
     await rig.recover();
   },
@@ -144,7 +144,7 @@ lossTest(
 lossTest("a database that another cluster has purged causes no wait", async (rig) => {
   using staging = await neighborWith(rig, "sales");
   await staging.world.delete("sales");
-  await rig.backedUp("sales");
+  await rig.createWithBackup("sales");
 });
 
 lossTest(
@@ -157,10 +157,10 @@ lossTest(
     rig.bucket.maxListed = 20;
     for (let n = 0; n < 30; n++) rig.bucket.tamper(`${NEIGHBOR}/${n}`);
     await rig.world.run(LIST);
-    await rig.backedUp("third");
+    await rig.createWithBackup("third");
     rig.bucket.fails = (request) => request.includes(NEIGHBOR);
     await rig.world.run(LIST);
-    assertEquals([message(rig), await rig.ask({ kind: "Backup" })], [before, "Complete"]);
+    assertEquals([message(rig), await rig.runTransfer({ kind: "Backup" })], [before, "Complete"]);
   },
 );
 
@@ -179,11 +179,11 @@ lossTest(
     await world.run(LIST);
     assertEquals([bucket.having(FILES.trial).length, rig.jobs.started], [1, started]);
     await world.delete("orders");
-    await rig.skip(15 * DAY);
+    await rig.passTime(15 * DAY);
     assertEquals([folder(rig, FIRST), report(rig).unrecoveredCount], [before, 0]);
 
-    rig.loseAll();
-    await rig.backedUp();
+    rig.loseServerAndCluster();
+    await rig.createWithBackup();
   },
 );
 
@@ -193,7 +193,7 @@ lossTest(
     const { providerId } = rig.status();
     const recovery = { previousClusters: [FIRST] };
     rig.world.waive("await-recovery", "the class has no bucket");
-    rig.loseAll();
+    rig.loseServerAndCluster();
     rig.configure({}, { recovery, backups: undefined });
     await rig.world.available("orders");
     rig.configure({}, { recovery });
@@ -215,7 +215,7 @@ lossTest(
       "True/Available",
     ]);
     rig.bucket.fails = () => false;
-    await rig.waits("sales");
+    await rig.assertAwaitsRecovery("sales");
     assertEquals(rig.classes.condition("gold", "Ready"), "True/Available");
   },
 );

@@ -19,8 +19,8 @@ backupTest(
   "restore names the backup that it took, and lists the points if it cannot take one",
   {},
   async (rig) => {
-    const id = await rig.backedUp();
-    await rig.skip(9 * HOUR);
+    const id = await rig.createWithBackup();
+    await rig.passTime(9 * HOUR);
     const output = await runPlugin(rig.world, restore, "orders --from backup/latest --yes");
     assertMatch(output, new RegExp(`^✓.*backup/${id} \\(9h old`, "m"));
     for (const from of ["", " --from yesterday", " --from backup/monday", " --from="]) {
@@ -38,14 +38,14 @@ backupTest(
   "a backup prints one line for each phase, and its JSON names a point to restore",
   {},
   async (rig) => {
-    await rig.backedUp();
+    await rig.createWithBackup();
     rig.jobs.fate = () => ["succeeds", MINUTE / 4];
     const [phases, json] = (await runPlugin(rig.world, backup, "orders -o json")).split(/\n(?=\{)/);
     assertEquals(phases!.split("\n"), ["Starting...", "Backing up...", "Finishing..."]);
     const { restorePoint, bytes } = JSON.parse(json!);
     assertEquals(typeof bytes, "number");
     await runPlugin(rig.world, restore, `orders --from=${restorePoint} --yes`);
-    assertEquals(rig.status().transferHistory![0]!.source.backup, rig.listed()[1]);
+    assertEquals(rig.status().transferHistory![0]!.source.backup, rig.backupsInStatus()[1]);
   },
 );
 
@@ -58,7 +58,7 @@ for (
   ]] as const
 ) {
   backupTest(`a long ${command.name} logs its time twice a minute, and blames nobody`, {}, async (rig) => {
-    await rig.backedUp();
+    await rig.createWithBackup();
     rig.jobs.fate = () => ["succeeds", 5 * MINUTE];
     const output = await runPlugin(rig.world, command, args);
     assertEquals(output.match(/ elapsed$/gm)?.length, 10, output);
@@ -74,7 +74,7 @@ backupTest("a request that waits for a scheduled backup blames nobody", {}, asyn
 });
 
 backupTest("a plan says which server needs room, and status says where a move went", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   const roomIn = (output: string) => /about \d\S* on disk.*/.exec(output)?.[0];
   assertStringIncludes(roomIn(await runPlugin(rig.world, restore, RESTORE))!, rig.status().endpoint!);
   assertEquals(roomIn(await runPlugin(rig.world, restore, "orders --undo --yes")), undefined);
@@ -83,8 +83,8 @@ backupTest("a plan says which server needs room, and status says where a move we
 });
 
 backupTest("a warning comes before the work, and again after the result", {}, async (rig) => {
-  await rig.backedUp();
-  await rig.backedUp("other");
+  await rig.createWithBackup();
+  await rig.createWithBackup("other");
   const output = await runPlugin(rig.world, restore, "orders --from=other --yes");
   assertMatch(output, /^(Warning: other is not a copy.*)\n[^]*✓[^]*\n\1$/);
 });
@@ -106,7 +106,7 @@ lossTest(
 );
 
 backupTest("an unfinished copy prints no command that would delete the finished copy", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   rig.jobs.fate = () => ["succeeds", HOUR];
   const interrupted = {
     copy(invocation: Invocation) {
@@ -125,7 +125,7 @@ backupTest("an unfinished copy prints no command that would delete the finished 
 });
 
 backupTest("the shell completes verbs, flags, resources and restore points", {}, async (rig) => {
-  const points = ["backup/latest", `backup/${await rig.backedUp()}`];
+  const points = ["backup/latest", `backup/${await rig.createWithBackup()}`];
   const expected = {
     "res": ["restore"],
     "server un": ["uncordon"],

@@ -36,7 +36,7 @@ async function runsOf(
 const requestOf = ({ world }: BackupRig) => world.get("orders")!.metadata.annotations?.[ANNOTATION.transfer];
 
 backupTest("a long backup or restore runs kubectl at most six times", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   await runPlugin(rig.world, copy, "orders saved");
   rig.jobs.fate = () => ["succeeds", 3 * MINUTE];
   for (
@@ -54,7 +54,7 @@ backupTest("a long backup or restore runs kubectl at most six times", {}, async 
 lossTest("a recovery of twenty databases runs kubectl at most four times for each", async (rig) => {
   const names = Array.from({ length: 19 }, (_, n) => `db-${n}`);
   for (const id of ["b", "c"]) rig.server(id).cordoned = true;
-  for (const name of names) await rig.backedUp(name);
+  for (const name of names) await rig.createWithBackup(name);
   rig.server("b").cordoned = false;
   await rig.lose();
   rig.jobs.fate = () => ["succeeds", 10_000];
@@ -64,7 +64,7 @@ lossTest("a recovery of twenty databases runs kubectl at most four times for eac
 });
 
 backupTest("a command ignores a state that is older than its own request", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   const old = rig.world.get("orders")!;
   await runsOf(rig, restore, LATEST, {
     watchDatabases: (name, listener) =>
@@ -78,7 +78,7 @@ backupTest("a command ignores a state that is older than its own request", {}, a
 
 backupTest("a command outlasts an outage of the API server, and then watches again", {}, async (rig) => {
   const { world } = rig;
-  await rig.backedUp();
+  await rig.createWithBackup();
   rig.jobs.fate = () => ["succeeds", 2 * MINUTE];
   const backAt = world.clock.now() + MINUTE;
   const runs = await runsOf(rig, backup, "orders", {
@@ -92,7 +92,7 @@ backupTest("a command outlasts an outage of the API server, and then watches aga
 });
 
 backupTest("a command notices a deletion that its watch has missed", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   const replaced: Partial<ClusterAccess> = {
     watchDatabases(_, { signal }) {
       rig.world.store.delete({ namespace: "default", name: "orders" });
@@ -103,7 +103,7 @@ backupTest("a command notices a deletion that its watch has missed", {}, async (
 });
 
 backupTest("a restore does not replace a request that its watch has not reported yet", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   let isLagging = false;
   const replaced: Partial<ClusterAccess> = {
     watchDatabases: (name, listener) =>

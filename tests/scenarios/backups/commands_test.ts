@@ -20,17 +20,17 @@ const results = (rig: BackupRig) =>
 
 backupTest("the latest backup of a missing database becomes a copy that gets no backups", {}, async (rig) => {
   const { world } = rig;
-  await rig.backedUp("orders", { backupPolicy: "Scheduled", onMissing: "Report" });
-  assertStringIncludes(await runPlugin(world, backup, "orders"), `backup/${rig.listed()[1]}`);
+  await rig.createWithBackup("orders", { backupPolicy: "Scheduled", onMissing: "Report" });
+  assertStringIncludes(await runPlugin(world, backup, "orders"), `backup/${rig.backupsInStatus()[1]}`);
   world.cloud.remove(rig.status().providerId!);
   await world.reaches("orders", "Ready", "False/ExternalMissing", 2 * SWEEP);
   await runPlugin(world, copy, `orders opened ${LATEST}`);
-  assertEquals(rig.status("opened").internal!.copySource!.backup, rig.listed()[1]);
+  assertEquals(rig.status("opened").internal!.copySource!.backup, rig.backupsInStatus()[1]);
   assertEquals(world.condition("opened", "BackedUp"), "False/BackupsDisabled");
 });
 
 backupTest("only a well-formed ID reaches the operator, listed or not", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   for (const from of ["", "orders", "backup/monday"]) {
     await assertRejects(
       () => runPlugin(rig.world, copy, `orders opened --from=${from}`),
@@ -51,7 +51,7 @@ backupTest("the commands point out a failed trial and an earlier database", {}, 
     kind: "Schema",
     error: "A function is missing.",
   };
-  rig.bucket.tamper(rig.fileOf(await rig.backedUp(), "trial"), { value });
+  rig.bucket.tamper(rig.fileOf(await rig.createWithBackup(), "trial"), { value });
   await world.run(LIST);
   assertMatch(await runPlugin(world, status, "orders"), /TrialFailed.*\nbackup\/\S+ +Backup +\d.* failed$/s);
   const id = rig.status().providerId!;
@@ -73,7 +73,7 @@ const DURING_BACKUP = [
 
 for (const [command, flags, expected] of sample(DURING_BACKUP)) {
   backupTest(`${command.name} during a requested backup leads to ${expected}`, {}, async (rig) => {
-    await rig.backedUp();
+    await rig.createWithBackup();
     rig.jobs.fate = (kind) => ["succeeds", kind === "Backup" ? 5 * MINUTE : 0];
     requestTransfer(rig.transfers, "orders", { kind: "Backup" });
     await rig.world.run(MINUTE);
@@ -83,7 +83,10 @@ for (const [command, flags, expected] of sample(DURING_BACKUP)) {
 }
 
 backupTest("backup replaces no restore, whether that is accepted yet or not", {}, async (rig) => {
-  requestTransfer(rig.transfers, "orders", { kind: "Restore", point: `backup/${await rig.backedUp()}` });
+  requestTransfer(rig.transfers, "orders", {
+    kind: "Restore",
+    point: `backup/${await rig.createWithBackup()}`,
+  });
   rig.jobs.fate = () => ["succeeds", 2 * MINUTE];
   for (const ms of [MINUTE, SWEEP]) {
     await assertRejects(() => runPlugin(rig.world, backup, "orders"));
@@ -97,10 +100,10 @@ backupTest(
   {},
   async (rig) => {
     const { world } = rig;
-    const lost = await rig.backedUp("orders", { onMissing: "Recreate" });
+    const lost = await rig.createWithBackup("orders", { onMissing: "Recreate" });
     world.cloud.remove(rig.status().providerId!);
-    await world.waitFor(() => rig.listed().length === 2, 3 * SWEEP, 1_000);
-    await rig.skip(15 * DAY);
+    await world.waitFor(() => rig.backupsInStatus().length === 2, 3 * SWEEP, 1_000);
+    await rig.passTime(15 * DAY);
     const advice = `--from=backup/${lost}`;
     assertStringIncludes(await runPlugin(world, restore, `orders --yes ${LATEST}`), advice);
     await runPlugin(world, restore, `orders --yes ${advice}`);
@@ -112,7 +115,7 @@ for (const command of [backup, copy, move, reconcile, restore, rotate]) {
     `${command.name} says once that nothing has answered while no operator runs`,
     {},
     async (rig) => {
-      await rig.backedUp("orders", { connectionSecretRef: {} });
+      await rig.createWithBackup("orders", { connectionSecretRef: {} });
       rig.process.crash();
       const args = command === restore ? `orders ${LATEST}` : "orders";
       const lines: string[] = [];
@@ -130,22 +133,22 @@ backupTest(
   "frequent requests leave the scheduled backups, and backup names the one that it displaces",
   {},
   async (rig) => {
-    await rig.backedUp();
+    await rig.createWithBackup();
     const outputs = [];
     for (let n = 0; n < 32; n++) {
       outputs.push(await runPlugin(rig.world, backup, "orders"));
-      await rig.skip(DAY / 4);
+      await rig.passTime(DAY / 4);
     }
     const named = outputs.map((text) => text.match(/(?<=backup\/)[\w-]+/g)!).map((ids) => [...new Set(ids)]);
     const [taken, displaced] = [named.map(([id]) => id!), named.flatMap((ids) => ids.slice(1))];
     assertEquals(displaced, taken.slice(0, 2));
-    assertEquals(rig.stored().filter((id) => taken.includes(id)), taken.slice(2));
-    assertEquals(rig.stored().filter((id) => !taken.includes(id)).length, 9);
+    assertEquals(rig.backupsInBucket().filter((id) => taken.includes(id)), taken.slice(2));
+    assertEquals(rig.backupsInBucket().filter((id) => !taken.includes(id)).length, 9);
   },
 );
 
 backupTest("a request that a wrong clock has expired is refused with both times", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   rig.world.processes[0]!.clock.skewMs = 120 * MINUTE;
   const { message } = await assertRejects(() => runPlugin(rig.world, backup, "orders"), Error);
   const [requested, seen] = message.match(/\d{4}-[\d-]+T[\d:.]+Z/g)!.map(Date.parse);

@@ -33,7 +33,7 @@ for (const [what, change] of Object.entries(CHANGES)) {
     changeJobAtCommit(rig, "ScheduledBackup", change);
     rig.create();
     await rig.world.reaches("orders", "BackedUp", "False/BackupFailed");
-    assertEquals(rig.stored(), []);
+    assertEquals(rig.backupsInBucket(), []);
   });
 }
 
@@ -59,7 +59,7 @@ backupTest("a repeated commit leaves the manifest as it is", {}, async (rig) => 
   const { world, bucket } = rig;
   bucket.latencyMs = 1_000;
   rig.create();
-  await world.waitFor(() => rig.stored().length === 1, MINUTE);
+  await world.waitFor(() => rig.backupsInBucket().length === 1, MINUTE);
   const key = rig.fileOf("", "manifest");
   const written = bucket.objects.get(key);
   rig.process.restart();
@@ -75,5 +75,5 @@ backupTest("a database that changes its owner while a backup is prepared is not 
   const id = rig.status().providerId!;
   world.cloud.edit(id, { tags: { ...world.database(id)!.tags, [TAG.uid]: "another" } });
   await world.run(SWEEP);
-  assertEquals([rig.jobs.started, rig.stored()], [0, []]);
+  assertEquals([rig.jobs.started, rig.backupsInBucket()], [0, []]);
 });

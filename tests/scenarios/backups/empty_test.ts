@@ -34,7 +34,7 @@ backupTest("the first backup with data is tried at once, and ends the short wait
   rig.create();
   await rig.world.run(HOUR + SWEEP);
   assertEquals(rig.world.condition("orders", "BackedUp"), "False/TrialFailed");
-  await rig.skip(DAY - HOUR);
+  await rig.passTime(DAY - HOUR);
   assertEquals(backupsIn(rig.status())!.map(({ empty }) => empty), [true, undefined]);
 });
 
@@ -42,17 +42,17 @@ backupTest("empty backups never displace the newest one with data", { verifyInte
   const { world } = rig;
   rig.create();
   await world.run(SWEEP);
-  await rig.ask({ kind: "Backup" });
-  const withData = rig.stored()[1]!;
+  await rig.runTransfer({ kind: "Backup" });
+  const withData = rig.backupsInBucket()[1]!;
   rig.dropTables();
-  await rig.skip(DAY);
+  await rig.passTime(DAY);
   for (let n = 0; n < 31; n++) {
-    await rig.ask({ kind: "Backup" });
+    await rig.runTransfer({ kind: "Backup" });
     await world.run(10_000);
   }
   rig.jobs.fate = (kind) => [kind === "Copy" ? "succeeds" : "fails", 0];
-  await rig.skip(15 * DAY);
-  assertEquals([rig.stored()[0], rig.stored().length], [withData, 3]);
+  await rig.passTime(15 * DAY);
+  assertEquals([rig.backupsInBucket()[0], rig.backupsInBucket().length], [withData, 3]);
 });
 
 backupTest(
@@ -69,7 +69,7 @@ backupTest(
     );
     rig.jobs.pendingMs = 5_000;
     // The first scheduled backup gives way to this one, and runs again afterward.
-    await rig.ask({ kind: "Backup" });
+    await rig.runTransfer({ kind: "Backup" });
     rig.dropTables();
     await world.run(SWEEP);
     const { message } = await assertRejects(
@@ -80,7 +80,7 @@ backupTest(
     const restores = rig.status().transferHistory!.filter(({ kind }) => kind === "Restore");
     assertEquals(restores.map(({ phase, source }) => [phase, source.backup]), [[
       "Complete",
-      rig.stored()[0],
+      rig.backupsInBucket()[0],
     ]]);
   },
 );

@@ -15,10 +15,10 @@ backupTest(
   "backups expire after keep, except the newest and the newest verified one",
   { keep: "3d" },
   async (rig) => {
-    const { skip, stored, jobs } = rig;
-    await rig.backedUp();
-    for (let day = 0; day < 3; day++) await skip(DAY);
-    const [verified, , third, newest] = stored();
+    const { passTime, backupsInBucket, jobs } = rig;
+    await rig.createWithBackup();
+    for (let day = 0; day < 3; day++) await passTime(DAY);
+    const [verified, , third, newest] = backupsInBucket();
     assertEquals(backupsIn(rig.status())!.map(({ expiresAt }) => expiresAt !== undefined), [
       false,
       true,
@@ -26,10 +26,10 @@ backupTest(
       false,
     ]);
     jobs.fate = () => ["fails", 0];
-    await skip(DAY);
-    assertEquals(stored(), [verified, third, newest]);
-    await skip(365 * DAY);
-    assertEquals([stored(), rig.listed()], [[verified, newest], [verified, newest]]);
+    await passTime(DAY);
+    assertEquals(backupsInBucket(), [verified, third, newest]);
+    await passTime(365 * DAY);
+    assertEquals([backupsInBucket(), rig.backupsInStatus()], [[verified, newest], [verified, newest]]);
   },
 );
 
@@ -37,22 +37,26 @@ backupTest(
   "a backup that a wrong clock dated in the future neither stops nor expires later ones",
   {},
   async (rig) => {
-    await rig.backedUp();
-    await rig.skip(365 * DAY);
-    await rig.skip(-365 * DAY);
-    const both = rig.stored();
+    await rig.createWithBackup();
+    await rig.passTime(365 * DAY);
+    await rig.passTime(-365 * DAY);
+    const both = rig.backupsInBucket();
     rig.jobs.fate = () => ["fails", 0];
-    await rig.skip(15 * DAY);
-    assertEquals([both.length, rig.stored()], [2, both]);
+    await rig.passTime(15 * DAY);
+    assertEquals([both.length, rig.backupsInBucket()], [2, both]);
   },
 );
 
 backupTest("backups that cannot be loaded never replace the verified one", {}, async (rig) => {
-  const good = await rig.backedUp();
+  const good = await rig.createWithBackup();
   rig.jobs.fate = () => ["unloadable", 0];
-  for (let n = 0; n < 3; n++) await rig.skip(15 * DAY);
+  for (let n = 0; n < 3; n++) await rig.passTime(15 * DAY);
   // The first failed backup has expired. The second precedes a recent gap.
-  assertEquals([rig.stored()[0], rig.stored().length, rig.world.condition("orders", "BackedUp")], [
+  assertEquals([
+    rig.backupsInBucket()[0],
+    rig.backupsInBucket().length,
+    rig.world.condition("orders", "BackedUp"),
+  ], [
     good,
     3,
     "False/TrialFailed",
@@ -61,30 +65,33 @@ backupTest("backups that cannot be loaded never replace the verified one", {}, a
 
 backupTest("the last backup from before an outage outlasts the repair by 13 days", {}, async (rig) => {
   const { world } = rig;
-  const verified = await rig.backedUp();
-  for (let day = 0; day < 2; day++) await rig.skip(DAY);
-  const last = rig.stored().at(-1)!;
+  const verified = await rig.createWithBackup();
+  for (let day = 0; day < 2; day++) await rig.passTime(DAY);
+  const last = rig.backupsInBucket().at(-1)!;
   rig.process.crash();
-  await rig.skip(21 * DAY);
+  await rig.passTime(21 * DAY);
   rig.start();
   await world.run(2 * SWEEP);
   const damaged = await rig.verified();
-  assertEquals(rig.stored(), [verified, last, damaged]);
+  assertEquals(rig.backupsInBucket(), [verified, last, damaged]);
   const [, before, after] = backupsIn(rig.status())!;
   assertEquals(Date.parse(before!.expiresAt!), Date.parse(after!.dataTime) + 13 * DAY);
 
-  await rig.skip(12 * DAY);
-  assertEquals(await rig.ask({ kind: "Restore", point: `backup/${last}` }), "Complete");
-  await rig.skip(DAY);
-  assertEquals(rig.stored()[0], damaged);
+  await rig.passTime(12 * DAY);
+  assertEquals(await rig.runTransfer({ kind: "Restore", point: `backup/${last}` }), "Complete");
+  await rig.passTime(DAY);
+  assertEquals(rig.backupsInBucket()[0], damaged);
 });
 
 backupTest("frequent backups do not hide the one from before a gap", { interval: "1m" }, async (rig) => {
-  const before = await rig.backedUp();
-  await rig.skip(21 * DAY);
+  const before = await rig.createWithBackup();
+  await rig.passTime(21 * DAY);
   await rig.world.run(55.5 * MINUTE);
-  assert(rig.stored().length > rig.listed().length);
-  assertEquals([rig.listed()[0], rig.listed().at(-1)], [before, rig.stored().at(-1)]);
+  assert(rig.backupsInBucket().length > rig.backupsInStatus().length);
+  assertEquals([rig.backupsInStatus()[0], rig.backupsInStatus().at(-1)], [
+    before,
+    rig.backupsInBucket().at(-1),
+  ]);
 });
 
 backupTest(
@@ -92,51 +99,51 @@ backupTest(
   {},
   async (rig) => {
     const { world, bucket } = rig;
-    await rig.backedUp();
-    for (let n = 0; n < 2; n++) await rig.ask({ kind: "Backup" });
-    const before = rig.stored();
+    await rig.createWithBackup();
+    for (let n = 0; n < 2; n++) await rig.runTransfer({ kind: "Backup" });
+    const before = rig.backupsInBucket();
     bucket.clockLeadMs = 20 * DAY;
-    await rig.skip(20 * DAY);
-    assertEquals([rig.stored().slice(0, -1), rig.backupsReady()], [before, "False/ExpiryFailed"]);
-    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${before[1]}` }), "Complete");
+    await rig.passTime(20 * DAY);
+    assertEquals([rig.backupsInBucket().slice(0, -1), rig.backupsReady()], [before, "False/ExpiryFailed"]);
+    assertEquals(await rig.runTransfer({ kind: "Restore", point: `backup/${before[1]}` }), "Complete");
 
     bucket.clockLeadMs = HOUR;
     await world.run(2 * SWEEP);
-    assertEquals([rig.stored().includes(before[1]!), rig.backupsReady()], [false, "True/Available"]);
+    assertEquals([rig.backupsInBucket().includes(before[1]!), rig.backupsReady()], [false, "True/Available"]);
   },
 );
 
 backupTest("a full bucket expires its backups, except the last good ones", {}, async (rig) => {
-  const verified = await rig.backedUp();
-  for (let day = 0; day < 3; day++) await rig.skip(DAY);
-  const before = rig.stored();
+  const verified = await rig.createWithBackup();
+  for (let day = 0; day < 3; day++) await rig.passTime(DAY);
+  const before = rig.backupsInBucket();
   rig.bucket.fault = "full";
-  await rig.skip(DAY);
-  assertEquals([rig.stored(), rig.backupsReady()], [before, "False/BucketUnavailable"]);
+  await rig.passTime(DAY);
+  assertEquals([rig.backupsInBucket(), rig.backupsReady()], [before, "False/BucketUnavailable"]);
   rig.configure({ keep: "3d" });
   await rig.world.run(SWEEP);
-  assertEquals(rig.stored(), before.toSpliced(1, 1));
+  assertEquals(rig.backupsInBucket(), before.toSpliced(1, 1));
   rig.process.restart();
-  await rig.skip(21 * DAY);
-  assertEquals(rig.stored(), [verified, before.at(-1)]);
+  await rig.passTime(21 * DAY);
+  assertEquals(rig.backupsInBucket(), [verified, before.at(-1)]);
 });
 
 backupTest("only 30 requested backups are kept", {}, async (rig) => {
-  const all = [await rig.backedUp()];
+  const all = [await rig.createWithBackup()];
   await rig.world.run(SWEEP);
   for (let n = 0; n < 32; n++) {
-    await rig.ask({ kind: "Backup" });
-    all.push(rig.listed().at(-1)!);
+    await rig.runTransfer({ kind: "Backup" });
+    all.push(rig.backupsInStatus().at(-1)!);
     await rig.world.run(10_000);
   }
-  assertEquals(rig.stored(), all.toSpliced(1, 2));
+  assertEquals(rig.backupsInBucket(), all.toSpliced(1, 2));
 });
 
 const READERS: Record<string, (rig: BackupRig, backup: string) => unknown> = {
   "a restore": ({ transfers }, backup) =>
     requestTransfer(transfers, "orders", { kind: "Restore", point: `backup/${backup}` }),
-  "a check": ({ ask }, backup) =>
-    ask({ kind: "Restore", point: `backup/${backup}` }, "orders", { generation: undefined }),
+  "a check": ({ runTransfer }, backup) =>
+    runTransfer({ kind: "Restore", point: `backup/${backup}` }, "orders", { generation: undefined }),
   "a copy": ({ create, world }, backup) => {
     world.cloud.configure({ provisionMs: MINUTE });
     create("copy", { restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` } });
@@ -144,38 +151,38 @@ const READERS: Record<string, (rig: BackupRig, backup: string) => unknown> = {
 };
 for (const [reader, read] of Object.entries(READERS)) {
   backupTest(`a backup that is due stays while ${reader} needs it`, { verifyInterval: "0s" }, async (rig) => {
-    const { world, stored } = rig;
+    const { world, backupsInBucket } = rig;
     rig.create();
     await world.run(SWEEP);
-    await rig.skip(1.5 * DAY);
-    const backup = stored()[0]!;
+    await rig.passTime(1.5 * DAY);
+    const backup = backupsInBucket()[0]!;
     rig.jobs.fate = () => ["succeeds", SWEEP];
     await read(rig, backup);
     await world.run(5_000);
     rig.configure({ keep: "1d" });
     await world.run(reader === "a check" ? MINUTE : SWEEP - 10_000);
-    assertEquals(stored()[0], backup);
+    assertEquals(backupsInBucket()[0], backup);
     await world.run(2 * SWEEP);
-    assert(!stored().includes(backup));
+    assert(!backupsInBucket().includes(backup));
   });
 }
 
 backupTest("a sweep leaves a running backup and unknown objects alone", {}, async (rig) => {
   rig.bucket.tamper("cluster-1/default/orders/notes.txt");
   rig.jobs.fate = (kind) => ["succeeds", kind === "Trial" ? 0 : SWEEP];
-  await rig.backedUp();
+  await rig.createWithBackup();
   assertEquals([rig.jobs.started, rig.bucket.having("notes.txt").length], [2, 1]);
 });
 
 backupTest("a sweep that is under way notices that backups are wanted again", {}, async (rig) => {
   const { bucket } = rig;
-  const verified = await rig.backedUp();
-  await rig.ask({ kind: "Backup" });
+  const verified = await rig.createWithBackup();
+  await rig.runTransfer({ kind: "Backup" });
   rig.edit({ backupPolicy: "None" });
   bucket.latencyMs = 1_000;
   bucket.listeners.push(() => rig.edit({ backupPolicy: "Scheduled", paused: true }));
-  await rig.skip(15 * DAY);
-  assertEquals(rig.stored(), [verified]);
+  await rig.passTime(15 * DAY);
+  assertEquals(rig.backupsInBucket(), [verified]);
 });
 
 /** What happens to `orders`, and whether its last backup then outlasts `keep`. */
@@ -190,11 +197,11 @@ const FATES: Record<string, readonly [(rig: BackupRig) => unknown, boolean]> = {
 };
 for (const [what, [happen, stays]] of Object.entries(FATES)) {
   backupTest(`the last backup of a database that ${what} ${stays ? "stays" : "expires"}`, {}, async (rig) => {
-    const backup = await rig.backedUp();
+    const backup = await rig.createWithBackup();
     await happen(rig);
     await rig.world.run(2 * SWEEP);
-    assertEquals(rig.stored(), [backup]);
-    await rig.skip(15 * DAY);
+    assertEquals(rig.backupsInBucket(), [backup]);
+    await rig.passTime(15 * DAY);
     assertEquals(rig.bucket.objects.size, stays ? Object.keys(FILES).length : 0);
     assertEquals(isNamedAsUnclaimed(rig), false);
   });
@@ -219,7 +226,7 @@ for (const recoveryWindow of ["0s", "1m"]) {
       {},
       async (rig) => {
         const { world, bucket } = rig;
-        await rig.backedUp("orders", { recoveryWindow });
+        await rig.createWithBackup("orders", { recoveryWindow });
         const id = rig.status().providerId;
         bucket.fault = fault;
         await world.delete("orders", MINUTE);
@@ -237,7 +244,7 @@ for (const recoveryWindow of ["0s", "1m"]) {
 
 backupTest("a database that is undeleted after its end marker was written loses that", {}, async (rig) => {
   const { world, bucket } = rig;
-  await rig.backedUp("orders", { recoveryWindow: "1m" });
+  await rig.createWithBackup("orders", { recoveryWindow: "1m" });
   const { providerId } = rig.status();
   bucket.fault = "losesResponses";
   await world.delete("orders");
@@ -246,7 +253,7 @@ backupTest("a database that is undeleted after its end marker was written loses 
   await world.available("orders");
   bucket.fault = undefined;
   await world.run(2 * SWEEP);
-  assertEquals([bucket.having(END_MARKER), rig.stored().length], [[], 1]);
+  assertEquals([bucket.having(END_MARKER), rig.backupsInBucket().length], [[], 1]);
 });
 
 backupTest(
@@ -254,16 +261,16 @@ backupTest(
   {},
   async (rig) => {
     const { world, bucket } = rig;
-    const backup = await rig.backedUp("orders", { onMissing: "Report" });
-    await rig.ask({ kind: "Backup" });
+    const backup = await rig.createWithBackup("orders", { onMissing: "Report" });
+    await rig.runTransfer({ kind: "Backup" });
     world.cloud.remove(rig.status().providerId!);
     await world.run(2 * SWEEP);
     assertEquals(isNamedAsUnclaimed(rig), false);
     await world.delete("orders", HOUR, 1_000);
     bucket.tamper(rig.fileOf(backup, "dump").split(backup)[0] + END_MARKER);
     await world.run(LIST);
-    await rig.skip(15 * DAY);
-    assertEquals([rig.stored().length, isNamedAsUnclaimed(rig)], [2, true]);
+    await rig.passTime(15 * DAY);
+    assertEquals([rig.backupsInBucket().length, isNamedAsUnclaimed(rig)], [2, true]);
   },
 );
 
@@ -271,7 +278,7 @@ backupTest(
   "the class does not offer to remove the backups of a retained database whose server is down",
   {},
   async (rig) => {
-    await rig.backedUp();
+    await rig.createWithBackup();
     await deleteWith(rig, { deletionPolicy: "Retain" });
     rig.transfers.servers.of("a")!.stop();
     await rig.world.run(2 * SWEEP);
@@ -287,13 +294,13 @@ backupTest(
   {},
   async (rig) => {
     const { world } = rig;
-    const backup = await rig.backedUp();
+    const backup = await rig.createWithBackup();
     const old = rig.status().providerId;
-    await rig.ask({ kind: "Move" });
+    await rig.runTransfer({ kind: "Move" });
     rig.transfers.age(7 * DAY);
     await world.waitFor(() => world.database(old) === undefined, HOUR, MINUTE);
     assertEquals(rig.bucket.requests.filter((each) => each.endsWith(END_MARKER)), []);
-    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
+    assertEquals(await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }), "Complete");
   },
 );
 
@@ -302,13 +309,13 @@ backupTest(
   {},
   async (rig) => {
     const { world } = rig;
-    const backup = await rig.backedUp("orders", { recoveryWindow: "0s" });
+    const backup = await rig.createWithBackup("orders", { recoveryWindow: "0s" });
     const id = rig.status().providerId!;
     world.cluster.crd = "terminating";
     await world.delete("orders");
     world.cloud.remove(id);
-    await rig.skip(15 * DAY);
-    assertEquals(rig.stored(), [backup]);
+    await rig.passTime(15 * DAY);
+    assertEquals(rig.backupsInBucket(), [backup]);
   },
 );
 
@@ -316,14 +323,17 @@ backupTest(
   "a crowded bucket gets no backups until some have expired, and still restores",
   {},
   async (rig) => {
-    const { world, bucket, ask } = rig;
-    const backup = await rig.backedUp();
-    for (let n = 0; n < 2; n++) await ask({ kind: "Backup" });
-    await rig.skip(2 * DAY);
+    const { world, bucket, runTransfer } = rig;
+    const backup = await rig.createWithBackup();
+    for (let n = 0; n < 2; n++) await runTransfer({ kind: "Backup" });
+    await rig.passTime(2 * DAY);
     for (let n = bucket.objects.size; n <= CROWDED_OBJECTS; n++) bucket.tamper(`cluster-1/${n}`);
     rig.configure({ keep: "13d" });
     await world.reaches("orders", "BackedUp", "False/BucketUnavailable", SWEEP, 1_000);
-    assertEquals([await ask({ kind: "Backup" }), await ask({ kind: "Restore", point: `backup/${backup}` })], [
+    assertEquals([
+      await runTransfer({ kind: "Backup" }),
+      await runTransfer({ kind: "Restore", point: `backup/${backup}` }),
+    ], [
       "Refused",
       "Complete",
     ]);
@@ -336,12 +346,12 @@ backupTest(
   "a database that was created again by hand keeps its last earlier backup until a restore",
   {},
   async (rig) => {
-    const backup = await rig.backedUp();
+    const backup = await rig.createWithBackup();
     rig.transfers.recreate(rig.status().providerId!);
-    for (const days of [15, 13]) await rig.skip(days * DAY);
-    assertEquals([rig.stored().length, rig.stored()[0]], [3, backup]);
-    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
-    await rig.skip(8 * DAY);
-    assertEquals(rig.stored().includes(backup), false);
+    for (const days of [15, 13]) await rig.passTime(days * DAY);
+    assertEquals([rig.backupsInBucket().length, rig.backupsInBucket()[0]], [3, backup]);
+    assertEquals(await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }), "Complete");
+    await rig.passTime(8 * DAY);
+    assertEquals(rig.backupsInBucket().includes(backup), false);
   },
 );

@@ -26,7 +26,10 @@ for (const fate of sample(FATES)) {
       jobs.fate = () => [fate, 2_000];
       rig.create();
       await world.run(19 * MINUTE);
-      assertEquals([world.condition("orders", "BackedUp"), rig.stored()], ["False/BackupFailed", []]);
+      assertEquals([world.condition("orders", "BackedUp"), rig.backupsInBucket()], [
+        "False/BackupFailed",
+        [],
+      ]);
       assertEquals(jobs.started, fate === "pending" ? 4 : 5);
       jobs.fate = () => ["succeeds", 0];
       const backup = await rig.verified();
@@ -64,7 +67,7 @@ backupTest(
     assertEquals([world.condition("orders", "BackedUp"), jobs.started], ["False/TrialFailed", 2]);
     assert(backupsIn(rig.status())![0]!.trialFailedAt);
     jobs.fate = () => ["succeeds", 0];
-    await rig.ask({ kind: "Backup" });
+    await rig.runTransfer({ kind: "Backup" });
     await world.reaches("orders", "BackedUp", "True/BackedUp", 10_000);
   },
 );
@@ -75,7 +78,7 @@ backupTest("a trial that is killed says nothing about its backup", {}, async (ri
   await rig.world.reaches("orders", "BackedUp", "False/TrialFailed");
   assertEquals(rig.bucket.having(FILES.trial), []);
   rig.jobs.fate = () => ["succeeds", 0];
-  assertEquals([await rig.verified()], rig.stored());
+  assertEquals([await rig.verified()], rig.backupsInBucket());
 });
 
 for (const kind of ["ScheduledBackup", "Trial"] as const) {
@@ -88,7 +91,7 @@ for (const kind of ["ScheduledBackup", "Trial"] as const) {
       rig.create();
       await rig.reach(kind, phase);
       rig.process.restart();
-      assertEquals([[await rig.verified()], rig.transfers.leftovers()], [rig.stored(), []]);
+      assertEquals([[await rig.verified()], rig.transfers.leftovers()], [rig.backupsInBucket(), []]);
       const failures = world.events.filter(({ type }) => type === "Warning");
       assertEquals(failures.length, phase === "Preparing" ? 1 : 0);
     });
@@ -102,7 +105,7 @@ backupTest("a dump that vanishes before its commit gets no manifest", {}, async 
   await world.waitFor(() => bucket.having(FILES.dump).length > 0, MINUTE, 10);
   bucket.objects.delete(rig.fileOf("", "dump"));
   await world.reaches("orders", "BackedUp", "False/BackupFailed");
-  assertEquals(rig.stored(), []);
+  assertEquals(rig.backupsInBucket(), []);
 });
 
 backupTest("a manifest whose response was lost is a backup", {}, async (rig) => {
@@ -111,30 +114,30 @@ backupTest("a manifest whose response was lost is a backup", {}, async (rig) => 
   rig.bucket.fault = "losesResponses";
   await rig.world.run(SWEEP);
   rig.bucket.fault = undefined;
-  assertEquals([[await rig.verified()], rig.jobs.started], [rig.stored(), 2]);
+  assertEquals([[await rig.verified()], rig.jobs.started], [rig.backupsInBucket(), 2]);
 });
 
 const BUCKET_FAULTS = ["down", "slow", "full", "losesResponses"] as const;
 
 for (const fault of sample(BUCKET_FAULTS)) {
   backupTest(`a bucket with the fault "${fault}" is reported, and holds up nothing else`, {}, async (rig) => {
-    const { world, bucket, ask } = rig;
-    await rig.backedUp();
+    const { world, bucket, runTransfer } = rig;
+    await rig.createWithBackup();
     bucket.fault = fault;
     bucket.requests.length = 0;
-    await rig.skip(DAY);
+    await rig.passTime(DAY);
     assertEquals([world.condition("orders", "BackedUp"), rig.backupsReady()], [
       "False/BucketUnavailable",
       "False/BucketUnavailable",
     ]);
     assert(bucket.requests.length < 30, `${bucket.requests}`);
-    assertEquals([await ask({ kind: "Backup" }), rig.jobs.started], ["Refused", 2]);
+    assertEquals([await runTransfer({ kind: "Backup" }), rig.jobs.started], ["Refused", 2]);
     rig.create("copy", { restoreFrom: { database: { name: "orders" } } });
     await world.available("orders", "copy");
-    assertEquals(await ask(restoreOf(rig.transfers, "copy")), "Complete");
+    assertEquals(await runTransfer(restoreOf(rig.transfers, "copy")), "Complete");
     bucket.fault = undefined;
     await world.run(2 * SWEEP);
-    assertEquals([world.condition("orders", "BackedUp"), rig.backupsReady(), rig.listed().length], [
+    assertEquals([world.condition("orders", "BackedUp"), rig.backupsReady(), rig.backupsInStatus().length], [
       "True/BackedUp",
       "True/Available",
       2,
@@ -143,13 +146,13 @@ for (const fault of sample(BUCKET_FAULTS)) {
 }
 
 backupTest("a bucket that denies deletes still gets backups", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   rig.bucket.fault = "deniesDeletes";
-  for (const days of [15, 13]) await rig.skip(days * DAY);
-  assertEquals([rig.backupsReady(), rig.listed().length], ["False/ExpiryFailed", 3]);
+  for (const days of [15, 13]) await rig.passTime(days * DAY);
+  assertEquals([rig.backupsReady(), rig.backupsInStatus().length], ["False/ExpiryFailed", 3]);
   rig.bucket.fault = undefined;
   await rig.world.run(SWEEP);
-  assertEquals([rig.backupsReady(), rig.listed().length], ["True/Available", 2]);
+  assertEquals([rig.backupsReady(), rig.backupsInStatus().length], ["True/Available", 2]);
 });
 
 backupTest("a class without its bucket's Secret says so, and is not Ready", {}, async (rig) => {
@@ -173,7 +176,7 @@ backupTest(
   "a failed backup is retried although a longer interval makes none due",
   { interval: "1m" },
   async (rig) => {
-    await rig.backedUp();
+    await rig.createWithBackup();
     rig.jobs.fate = () => ["fails", 0];
     await rig.world.reaches("orders", "BackedUp", "False/BackupFailed");
     rig.jobs.fate = () => ["succeeds", 0];
@@ -183,10 +186,10 @@ backupTest(
 );
 
 backupTest("a resource whose class is invalid does not pass for backed up", {}, async (rig) => {
-  const backup = await rig.backedUp();
+  const backup = await rig.createWithBackup();
   rig.configure({ interval: "0s" });
   await rig.world.reaches("orders", "BackedUp", "False/ClassMissing");
-  assertEquals(rig.listed(), [backup]);
+  assertEquals(rig.backupsInStatus(), [backup]);
   rig.configure({});
   await rig.world.reaches("orders", "BackedUp", "True/BackedUp");
 });

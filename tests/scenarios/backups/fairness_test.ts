@@ -42,11 +42,11 @@ backupTest("a tenant that restarts its trial before the deadline loses the turn"
 backupTest("a backup that takes longer than the interval does not keep its turn", {
   interval: "1m",
   verifyInterval: "0s",
-}, async ({ world, jobs, create, listed }) => {
+}, async ({ world, jobs, create, backupsInStatus }) => {
   jobs.fate = () => ["succeeds", 2 * MINUTE];
   for (const name of ["one/a", "two/b", "orders"]) {
     create(name);
     await world.run(20_000);
   }
-  await world.waitFor(() => listed().length > 0, 5 * MINUTE, 1_000);
+  await world.waitFor(() => backupsInStatus().length > 0, 5 * MINUTE, 1_000);
 });

@@ -44,7 +44,7 @@ for (const [document, keyOf] of Object.entries(KEYS)) {
     upgrade(rig, backup, key);
     const before = objectsOf(rig, backup, key);
     await rig.world.run(LIST);
-    for (const days of [1, 15, 13]) await rig.skip(days * DAY);
+    for (const days of [1, 15, 13]) await rig.passTime(days * DAY);
     assertEquals([objectsOf(rig, backup, key), rig.backupsReady()], [before, "False/UnreadableBackups"]);
     assertStringIncludes(JSON.stringify(rig.classes.get("gold")!.status), "Upgrade the operator");
     assertEquals(rig.world.condition("orders", "BackedUp"), "True/BackedUp");
@@ -52,7 +52,7 @@ for (const [document, keyOf] of Object.entries(KEYS)) {
     rig.edit({ recoveryWindow: "0s" });
     rig.world.cluster.delete("default", "orders");
     await rig.world.run(SWEEP);
-    await rig.skip(15 * DAY);
+    await rig.passTime(15 * DAY);
     assertEquals(objectsOf(rig, backup, key), before);
   });
 
@@ -62,7 +62,7 @@ for (const [document, keyOf] of Object.entries(KEYS)) {
       const key = keyOf(rig, backup);
       const original = rig.bucket.objects.get(key);
       upgrade(rig, backup, key);
-      rig.loseAll();
+      rig.loseServerAndCluster();
       assertStringIncludes(await exitsWith(1, rig), "upgrade the operator");
       assertEquals(rig.status().providerId, undefined);
       await rig.world.run(SWEEP);
@@ -80,20 +80,20 @@ for (const [document, keyOf] of Object.entries(KEYS)) {
 lossTest(
   "a lost server's database waits for an upgrade, although it has an older backup",
   async (rig, older) => {
-    await rig.skip(DAY);
+    await rig.passTime(DAY);
     const backup = backupsIn(rig.status())!.at(-1)!.id;
     assertNotEquals(backup, older);
     const lost = await rig.lose();
     upgrade(rig, backup, rig.fileOf(backup, "manifest"));
     await rig.world.run(LIST);
     assertStringIncludes(await exitsWith(1, rig), "upgrade the operator");
-    assertEquals([rig.status().providerId, rig.open()], [lost, ["a"]]);
+    assertEquals([rig.status().providerId, rig.writableServers()], [lost, ["a"]]);
   },
 );
 
 lossTest("backup/latest is refused if the newest backup has a newer format", async (rig, older) => {
-  await rig.ask({ kind: "Backup" });
-  const newest = rig.stored().at(-1)!;
+  await rig.runTransfer({ kind: "Backup" });
+  const newest = rig.backupsInBucket().at(-1)!;
   upgrade(rig, newest, rig.fileOf(newest, "manifest"));
   await rig.world.run(LIST);
   const restoring = () => runPlugin(rig.world, restore, "orders --from=backup/latest --yes");

@@ -11,10 +11,11 @@ import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 /** Each of these ends within a minute, while the scheduled Job would take five. */
 const WORK: Record<string, (rig: BackupRig) => Promise<void>> = {
-  "a restore": async ({ ask, transfers }) =>
-    assertEquals(await ask(restoreOf(transfers, "source")), "Complete"),
-  "a move": async ({ ask }) => assertEquals(await ask({ kind: "Move" }), "Complete"),
-  "a requested backup": async ({ ask }) => assertEquals(await ask({ kind: "Backup" }), "Complete"),
+  "a restore": async ({ runTransfer, transfers }) =>
+    assertEquals(await runTransfer(restoreOf(transfers, "source")), "Complete"),
+  "a move": async ({ runTransfer }) => assertEquals(await runTransfer({ kind: "Move" }), "Complete"),
+  "a requested backup": async ({ runTransfer }) =>
+    assertEquals(await runTransfer({ kind: "Backup" }), "Complete"),
   "a deletion": ({ world }) => world.delete("orders"),
   "a repair": ({ world, status }) => {
     world.cloud.edit(status().providerId!, { sizeGb: 5 });
@@ -33,7 +34,7 @@ for (const kind of ["ScheduledBackup", "Trial"] as const) {
   for (const [what, work] of Object.entries(WORK)) {
     backupTest(`${what} does not wait for a ${kind}`, {}, async (rig) => {
       const { world, jobs } = rig;
-      await rig.backedUp("source");
+      await rig.createWithBackup("source");
       jobs.fate = (each) => ["succeeds", each === kind ? 5 * MINUTE : 0];
       rig.create();
       await rig.reach(kind);
@@ -65,26 +66,26 @@ backupTest(
   "a check can be confirmed after backups and trials",
   { interval: "1m", verifyInterval: "1m" },
   async (rig) => {
-    const intent = { kind: "Restore", point: `backup/${await rig.backedUp()}` } as const;
-    await rig.ask(intent, "orders", { generation: undefined });
+    const intent = { kind: "Restore", point: `backup/${await rig.createWithBackup()}` } as const;
+    await rig.runTransfer(intent, "orders", { generation: undefined });
     const { transfer } = rig.status();
     assert(transfer?.phase === "Checked");
     await rig.world.waitFor(() => rig.jobs.started === 5, SWEEP);
     assertEquals(rig.status().transfer, transfer);
-    assertEquals(await rig.ask(intent, "orders", { generation: transfer.generation }), "Complete");
+    assertEquals(await rig.runTransfer(intent, "orders", { generation: transfer.generation }), "Complete");
   },
 );
 
 backupTest("after a move, the Secret gets its new address before the next backup begins", {}, async (rig) => {
   const { world, status } = rig;
-  await rig.backedUp();
+  await rig.createWithBackup();
   const secret = () => world.secrets.read("orders-connection");
   const before = secret();
   let atStart: typeof before;
   world.store.listen(() => {
     if (status().internal?.scheduledTransfer !== undefined) atStart ??= secret();
   });
-  assertEquals(await rig.ask({ kind: "Move" }), "Complete");
+  assertEquals(await rig.runTransfer({ kind: "Move" }), "Complete");
   await world.run(MINUTE);
   assertNotEquals(secret(), before);
   assertEquals(atStart, secret());
@@ -104,9 +105,9 @@ backupTest("each due backup gives way to lock waits three times, and that is no 
     "the migration gets some time",
   );
   await world.run(SWEEP);
-  assertEquals([jobs.started, rig.stored().length], [4, 1]);
-  await rig.skip(DAY);
-  assertEquals([jobs.started, rig.stored().length], [8, 2]);
+  assertEquals([jobs.started, rig.backupsInBucket().length], [4, 1]);
+  await rig.passTime(DAY);
+  assertEquals([jobs.started, rig.backupsInBucket().length], [8, 2]);
   assertEquals(world.events.filter(({ type }) => type === "Warning"), []);
 });
 
@@ -120,12 +121,15 @@ for (const kind of ["Backup", "Move"] as const) {
     rig.create();
     for (const count of [1, 2, 3]) {
       await rig.reach("ScheduledBackup");
-      assertEquals([await rig.ask({ kind: "Backup" }), rig.stored().length], ["Complete", count]);
+      assertEquals([await rig.runTransfer({ kind: "Backup" }), rig.backupsInBucket().length], [
+        "Complete",
+        count,
+      ]);
     }
     await rig.reach("ScheduledBackup");
     requestTransfer(rig.transfers, "orders", { kind });
     await world.waitFor(() => rig.status().transferHistory!.length === 4, 30 * MINUTE, 1_000);
-    assertEquals([rig.status().transfer!.phase, rig.stored().length], [
+    assertEquals([rig.status().transfer!.phase, rig.backupsInBucket().length], [
       "Complete",
       kind === "Backup" ? 5 : 3,
     ]);

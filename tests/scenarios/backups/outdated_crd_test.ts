@@ -34,7 +34,7 @@ for (const [field, jobs] of [["scheduledTransfer", 0], ["attempt", 0], ["trial",
     assert(world.cluster.writes.length < 100, `${world.cluster.writes.length} writes`);
 
     upgrade();
-    await rig.skip(HOUR);
+    await rig.passTime(HOUR);
     await rig.verified();
     assertEquals(world.condition("orders", "Synced"), "True/Available");
   });
@@ -44,9 +44,9 @@ backupTest(
   "the report of a dropped field ends although the field is never written again",
   {},
   async (rig) => {
-    await rig.backedUp();
+    await rig.createWithBackup();
     const upgrade = dropField(rig.world, "transferHistory");
-    await rig.ask({ kind: "Backup" });
+    await rig.runTransfer({ kind: "Backup" });
     await rig.world.reaches("orders", "Synced", "Unknown/CrdOutdated");
     upgrade();
     await rig.world.reaches("orders", "Synced", "True/Available", 5 * MINUTE);
@@ -55,7 +55,7 @@ backupTest(
 
 backupTest("the retries of a deletion do not hide the report of a dropped field", {}, async (rig) => {
   const { world } = rig;
-  await rig.backedUp("orders", { deletionPolicy: "Snapshot", recoveryWindow: "0s" });
+  await rig.createWithBackup("orders", { deletionPolicy: "Snapshot", recoveryWindow: "0s" });
   dropField(world, "finalSnapshot");
   world.store.delete({ namespace: "default", name: "orders" });
   await world.run(10_000);

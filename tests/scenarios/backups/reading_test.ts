@@ -30,10 +30,10 @@ function multiply({ bucket }: BackupRig, count: number): string[] {
 
 lossTest("a recovery does not wait for the manifests of other databases", async (rig) => {
   const { world, classes } = rig;
-  await rig.ask({ kind: "Backup" });
+  await rig.runTransfer({ kind: "Backup" });
   multiply(rig, 100);
   rig.bucket.requests.length = 0;
-  rig.loseAll();
+  rig.loseServerAndCluster();
   await world.waitFor(() => rig.status().recoveryPoint !== undefined);
   await rig.begin();
   assert(manifestReads(rig).length < 40, `${manifestReads(rig).length}`);
@@ -46,10 +46,10 @@ lossTest("a recovery does not wait for the manifests of other databases", async 
 lossTest("a create does not wait behind the resources of a rebuilt cluster", async (rig) => {
   const names = multiply(rig, 30);
   rig.bucket.latencyMs = 1_000;
-  rig.loseAll();
+  rig.loseServerAndCluster();
   for (const name of [...names, "new"]) rig.create(name);
   await rig.world.available("new");
-  assert(names.filter((name) => rig.listed(name).length === 0).length > 15);
+  assert(names.filter((name) => rig.backupsInStatus(name).length === 0).length > 15);
   await rig.world.reaches(names, "Ready", "False/AwaitingRecovery", SWEEP, 1_000);
 });
 
@@ -57,8 +57,8 @@ lossTest(
   "one failed read after a restart is repeated alone, and changes no condition",
   async (rig, backup) => {
     const { world, bucket, classes, jobs } = rig;
-    await rig.ask({ kind: "Backup" });
-    await rig.backedUp("sales");
+    await rig.runTransfer({ kind: "Backup" });
+    await rig.createWithBackup("sales");
     await world.run(SWEEP);
     const before = [classes.writes.length, jobs.started];
     let failures = 0;
@@ -72,13 +72,13 @@ lossTest(
 );
 
 lossTest("a series that cannot be read loses no backup, and holds up no other", async (rig, backup) => {
-  await rig.backedUp("sales");
-  for (let n = 0; n < 2; n++) await rig.ask({ kind: "Backup" });
-  const before = rig.listed();
+  await rig.createWithBackup("sales");
+  for (let n = 0; n < 2; n++) await rig.runTransfer({ kind: "Backup" });
+  const before = rig.backupsInStatus();
   rig.bucket.fails = (request) => request === `read ${rig.fileOf(backup, "manifest")}`;
   rig.process.restart();
-  await rig.skip(15 * DAY);
-  assertEquals(before.filter((id) => rig.stored().includes(id)), before);
+  await rig.passTime(15 * DAY);
+  assertEquals(before.filter((id) => rig.backupsInBucket().includes(id)), before);
   assertEquals(["orders", "sales"].map((name) => rig.world.condition(name, "BackedUp")), [
     "False/BucketUnavailable",
     "True/BackedUp",
@@ -100,12 +100,12 @@ backupTest("a backup does not expire in favor of one that has vanished since the
 }, async (rig) => {
   rig.create();
   await rig.world.run(SWEEP);
-  await rig.skip(DAY);
-  const [older, newer] = rig.stored();
+  await rig.passTime(DAY);
+  const [older, newer] = rig.backupsInBucket();
   rig.edit({ paused: true });
   rig.bucket.objects.delete(rig.fileOf(newer!, "manifest"));
-  await rig.skip(15 * DAY);
-  assertEquals(rig.stored(), [older]);
+  await rig.passTime(15 * DAY);
+  assertEquals(rig.backupsInBucket(), [older]);
 });
 
 lossTest("a class whose Secret lacks a key is not Ready, and its databases keep working", async (rig) => {
@@ -140,16 +140,16 @@ lossTest("a folder that is too full to be listed stops only new backups", async 
   rig.create("sales");
   await world.available("sales");
   assertEquals([
-    await rig.ask({ kind: "Restore", point: `backup/${backup}` }),
-    await rig.ask({ kind: "Backup" }),
+    await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }),
+    await rig.runTransfer({ kind: "Backup" }),
   ], [
     "Complete",
     "Refused",
   ]);
   await world.run(SWEEP);
-  assertEquals([rig.stored(), rig.classes.condition("gold", "Ready")], [[backup], "True/Available"]);
-  rig.loseAll();
-  await rig.waits();
+  assertEquals([rig.backupsInBucket(), rig.classes.condition("gold", "Ready")], [[backup], "True/Available"]);
+  rig.loseServerAndCluster();
+  await rig.assertAwaitsRecovery();
   await rig.recover();
 });
 
@@ -161,7 +161,7 @@ backupTest(
     rig.create();
     await rig.world.run(SWEEP);
     for (const warns of [false, true]) {
-      await rig.ask({ kind: "Backup" });
+      await rig.runTransfer({ kind: "Backup" });
       await rig.world.run(SWEEP);
       assertEquals(rig.classes.condition("gold", "Configured") === "False/Warning", warns);
     }
@@ -173,7 +173,7 @@ backupTest(
   { interval: "20m", keep: "365d" },
   async (rig) => {
     const warns = () => rig.classes.condition("gold", "Configured") === "False/Warning";
-    await rig.backedUp();
+    await rig.createWithBackup();
     assertEquals(warns(), false);
     rig.create("sales");
     await rig.world.waitFor(warns, 10_000);

@@ -16,13 +16,13 @@ backupTest("backups and trials follow their intervals, although the actor hibern
   verifyInterval: "150m",
 }, async (rig) => {
   const { world, status } = rig;
-  await rig.backedUp();
+  await rig.createWithBackup();
   const seen = new Set<string>();
   world.store.listen(() =>
     seen.add(`${world.condition("orders", "Ready")} ${world.condition("orders", "Synced")}`)
   );
   await world.run(58 * MINUTE);
-  assertEquals([[...rig.process.operator.supervisor.runners][0]!.hibernating, rig.listed().length], [
+  assertEquals([[...rig.process.operator.supervisor.runners][0]!.hibernating, rig.backupsInStatus().length], [
     true,
     1,
   ]);
@@ -50,7 +50,7 @@ backupTest(
   {},
   async (rig) => {
     const { world, bucket, jobs, classes } = rig;
-    const backup = await rig.backedUp();
+    const backup = await rig.createWithBackup();
     await world.run(SWEEP);
     const verbs = () =>
       bucket.requests.splice(0).filter((each) => !each.includes("_probe")).map((each) => each.split(" ")[0]);
@@ -74,7 +74,7 @@ backupTest(
     world.cluster.setStatus("default", "orders", {});
     await world.run(SWEEP);
     assertEquals(rig.status().lastBackupAt, rig.status().restorePoints![0]!.dataTime);
-    assertEquals([rig.listed(), jobs.started], [[backup], 2]);
+    assertEquals([rig.backupsInStatus(), jobs.started], [[backup], 2]);
   },
 );
 
@@ -98,7 +98,10 @@ backupTest("a hundred databases that are due at once take turns, and leave one t
   rig.configure({});
   await world.waitFor(() => jobs.started === 2);
   const waiting = names.find((name) => running.get(keyOf(name).name) === undefined);
-  assertEquals([await rig.ask({ kind: "Backup" }, waiting), rig.stored().length], ["Complete", 1]);
+  assertEquals([await rig.runTransfer({ kind: "Backup" }, waiting), rig.backupsInBucket().length], [
+    "Complete",
+    1,
+  ]);
   jobs.fate = () => ["succeeds", 0];
   await world.waitFor(() => rig.bucket.having(FILES.trial).length === 100, 10 * MINUTE, 5_000);
   assertEquals([most, jobs.started], [{ all: 2, trials: 1 }, 201]);
@@ -111,10 +114,10 @@ backupTest("startTime anchors backups and trials, and a missed backup is made up
   const { world, status } = rig;
   const until = (hour: number) => DAY - (world.clock.now() - hour * HOUR) % DAY;
   world.clock.jumpWall(until(15));
-  await rig.backedUp();
-  for (let day = 0; day < 2; day++) await rig.skip(until(2) - MINUTE);
-  await rig.skip(3 * DAY + until(9));
-  await rig.skip(until(2) - MINUTE);
+  await rig.createWithBackup();
+  for (let day = 0; day < 2; day++) await rig.passTime(until(2) - MINUTE);
+  await rig.passTime(3 * DAY + until(9));
+  await rig.passTime(until(2) - MINUTE);
   const times = (field: "dataTime" | "verifiedAt") =>
     backupsIn(status())!.map((each) => each[field]?.slice(11, 16));
   assertEquals(times("dataTime"), ["15:00", "02:00", "02:00", "09:00", "02:00"]);
@@ -123,17 +126,17 @@ backupTest("startTime anchors backups and trials, and a missed backup is made up
 
 backupTest("a Job whose clock is behind does not repeat its backup", { startTime: "02:00" }, async (rig) => {
   const { world, jobs } = rig;
-  await rig.backedUp();
+  await rig.createWithBackup();
   const get = jobs.get.bind(jobs);
   jobs.get = (name) => get(name).then((job) => job && { ...job, message: `${Number(job.message) - 60}` });
-  await rig.skip(DAY - (world.clock.now() - 2 * HOUR) % DAY);
-  assertEquals(rig.stored().length, 2);
+  await rig.passTime(DAY - (world.clock.now() - 2 * HOUR) % DAY);
+  assertEquals(rig.backupsInBucket().length, 2);
 });
 
 backupTest("a database that began as a copy is backed up", {}, async (rig) => {
-  await rig.backedUp();
-  await rig.backedUp("orders-2", { restoreFrom: { database: { name: "orders" } } });
-  assertEquals(rig.stored().length, 2);
+  await rig.createWithBackup();
+  await rig.createWithBackup("orders-2", { restoreFrom: { database: { name: "orders" } } });
+  assertEquals(rig.backupsInBucket().length, 2);
 });
 
 const WITHOUT_BACKUPS = [
@@ -149,7 +152,11 @@ for (const [spec, reason] of WITHOUT_BACKUPS) {
     rig.edit({ ...spec, providerId: rig.status().providerId });
     await world.run(SWEEP);
     assertEquals([world.condition("orders", "BackedUp"), rig.transfers.leftovers()], [`False/${reason}`, []]);
-    assertEquals([await rig.ask({ kind: "Backup" }), rig.stored(), rig.jobs.started], ["Refused", [], 1]);
+    assertEquals([await rig.runTransfer({ kind: "Backup" }), rig.backupsInBucket(), rig.jobs.started], [
+      "Refused",
+      [],
+      1,
+    ]);
   });
 }
 
@@ -160,32 +167,36 @@ backupTest(
     rig.create();
     await rig.reach("Trial");
     rig.configure({}, { backups: undefined });
-    await rig.skip(15 * DAY);
+    await rig.passTime(15 * DAY);
     assertEquals([rig.world.condition("orders", "BackedUp"), rig.backupsReady()], [
       "False/BackupsDisabled",
       "none",
     ]);
-    assertEquals([rig.listed(), rig.stored().length, rig.transfers.leftovers()], [[], 1, []]);
+    assertEquals([rig.backupsInStatus(), rig.backupsInBucket().length, rig.transfers.leftovers()], [
+      [],
+      1,
+      [],
+    ]);
   },
 );
 
 backupTest("a database whose drift is only reported is backed up", {}, async (rig) => {
   const { world, status } = rig;
-  await rig.backedUp("orders", { driftPolicy: "Report" });
+  await rig.createWithBackup("orders", { driftPolicy: "Report" });
   world.cloud.edit(status().providerId!, { sizeGb: 5 });
   await world.reaches("orders", "Synced", "False/DriftReported", SWEEP, 1_000);
   const seen = new Set<string>();
   world.store.listen(() => seen.add(`${status().state} ${world.condition("orders", "Synced")}`));
-  await rig.skip(DAY);
-  assertEquals([rig.listed().length, [...seen]], [2, ["Drifted False/DriftReported"]]);
+  await rig.passTime(DAY);
+  assertEquals([rig.backupsInStatus().length, [...seen]], [2, ["Drifted False/DriftReported"]]);
 });
 
 backupTest("an imported database is backed up", {}, async (rig) => {
   const providerId = "a/legacy";
   rig.world.cloud.insert({ id: providerId, name: "legacy", engine: "postgres", version: "14.2", sizeGb: 20 });
   rig.configure({}, { adoption: [{ namespace: "default", providerIds: [providerId] }] });
-  const backup = await rig.backedUp("orders", { providerId });
-  assertEquals(rig.stored(), [backup]);
+  const backup = await rig.createWithBackup("orders", { providerId });
+  assertEquals(rig.backupsInBucket(), [backup]);
 });
 
 backupTest(
@@ -212,15 +223,19 @@ backupTest("backups go on while a repoint is refused", {}, async (rig) => {
   await rig.reach("ScheduledBackup");
   rig.edit({ providerId: "a/unknown" });
   await rig.verified();
-  await rig.skip(DAY);
-  assertEquals([rig.status().state, rig.listed().length, rig.transfers.leftovers()], ["Drifted", 2, []]);
+  await rig.passTime(DAY);
+  assertEquals([rig.status().state, rig.backupsInStatus().length, rig.transfers.leftovers()], [
+    "Drifted",
+    2,
+    [],
+  ]);
 });
 
 backupTest(
   "scheduled backups do not push other steps out of the history",
   { interval: "1m" },
   async (rig) => {
-    await rig.backedUp();
+    await rig.createWithBackup();
     await rig.world.run(20 * MINUTE);
     const { entries, dropped } = rig.history.of(rig.world.get("orders")!.metadata.uid)!.toJSON();
     assertEquals([dropped > 0, entries[0]!.n], [true, 1]);
@@ -228,28 +243,28 @@ backupTest(
 );
 
 backupTest("a move is followed by one backup, even if the clock was set back a little", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   rig.world.clock.jumpWall(-50_000);
-  await rig.ask({ kind: "Move" });
+  await rig.runTransfer({ kind: "Move" });
   await rig.world.run(SWEEP);
-  assertEquals(rig.stored().length, 2);
+  assertEquals(rig.backupsInBucket().length, 2);
 });
 
 backupTest("a hibernating actor takes its backup soon after the machine was suspended", {}, async (rig) => {
   const { world } = rig;
-  await rig.backedUp();
+  await rig.createWithBackup();
   await world.run(SWEEP);
   const [runner] = rig.process.operator.supervisor.runners;
   assertEquals(runner!.hibernating, true);
   world.clock.jumpWall(3 * DAY);
   await world.run(MINUTE);
-  assertEquals([rig.stored().length, runner!.hibernating], [2, true]);
+  assertEquals([rig.backupsInBucket().length, runner!.hibernating], [2, true]);
 });
 
 backupTest("a backup follows soon after a clock that was ahead is corrected", {}, async (rig) => {
-  await rig.backedUp();
+  await rig.createWithBackup();
   await rig.world.run(SWEEP);
   rig.world.clock.jumpWall(-3 * DAY);
   await rig.world.run(MINUTE);
-  assertEquals(rig.stored().length, 2);
+  assertEquals(rig.backupsInBucket().length, 2);
 });

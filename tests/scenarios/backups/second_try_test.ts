@@ -13,15 +13,15 @@ import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 async function retryTomorrow(rig: BackupRig, output: string): Promise<string | undefined> {
   rig.jobs.fate = () => ["succeeds", 0];
   await rig.world.run(SWEEP);
-  assertEquals(rig.stored().length, 1);
-  await rig.skip(DAY);
-  assertEquals(rig.stored().length, 2);
+  assertEquals(rig.backupsInBucket().length, 1);
+  await rig.passTime(DAY);
+  assertEquals(rig.backupsInBucket().length, 2);
   await runPlugin(rig.world, restore, `${/kubectl edb restore (.*)/.exec(output)![1]} --yes`);
   return rig.status().transferHistory![0]!.source.backup;
 }
 
 backupTest("a canceled restore causes no backup, and cancel prints how to repeat it", {}, async (rig) => {
-  const id = await rig.backedUp();
+  const id = await rig.createWithBackup();
   rig.jobs.fate = (kind) => ["succeeds", kind === "Restore" ? HOUR : 0];
   requestTransfer(rig.transfers, "orders", { kind: "Restore", point: `backup/${id}` });
   await rig.world.waitFor(() => rig.status().transfer?.phase === "Filling");
@@ -29,7 +29,7 @@ backupTest("a canceled restore causes no backup, and cancel prints how to repeat
 });
 
 backupTest("a failed restore causes no backup, and prints how to repeat it", {}, async (rig) => {
-  const id = await rig.backedUp();
+  const id = await rig.createWithBackup();
   rig.jobs.fate = (kind) => [kind === "Restore" ? "fails" : "succeeds", 0];
   const flags = "--allow-owner-change --restart --namespace=default";
   const { details: [line] } = await assertRejects(
@@ -44,7 +44,7 @@ backupTest(
   "the command to try again asks first, and keeps the cluster but no credential",
   {},
   async (rig) => {
-    const id = await rig.backedUp();
+    const id = await rig.createWithBackup();
     rig.jobs.fate = (kind) => [kind === "Restore" ? "fails" : "succeeds", 0];
     const printedFlags = {
       "-y --kubeconfig file --context=west --token hunter2": "--kubeconfig=file --context=west",
@@ -67,7 +67,7 @@ backupTest(
   "a refused restore names its backup, but offers no command that must fail again",
   {},
   async (rig) => {
-    const id = await rig.backedUp();
+    const id = await rig.createWithBackup();
     rig.transfers.errors.set("check", rejected("Row-level security limits the owners of these objects."));
     const { message, details } = await assertRejects(
       () => runPlugin(rig.world, restore, "orders --from=backup/latest --yes"),
@@ -83,23 +83,23 @@ backupTest(
 
 for (const kind of ["Restore", "Move"] as const) {
   backupTest(`a committed ${kind} gets its backup, even if failed requests follow it`, {}, async (rig) => {
-    const point = `backup/${await rig.backedUp()}`;
+    const point = `backup/${await rig.createWithBackup()}`;
     rig.edit({ backupPolicy: "None" });
-    assertEquals(await rig.ask(kind === "Move" ? { kind } : { kind, point }), "Complete");
+    assertEquals(await rig.runTransfer(kind === "Move" ? { kind } : { kind, point }), "Complete");
     rig.jobs.fate = (kind) => [kind === "Restore" ? "fails" : "succeeds", 0];
-    for (const _ of [1, 2]) assertEquals(await rig.ask({ kind: "Restore", point }), "Failed");
+    for (const _ of [1, 2]) assertEquals(await rig.runTransfer({ kind: "Restore", point }), "Failed");
     rig.edit({ backupPolicy: "Scheduled" });
     await rig.world.run(SWEEP);
-    assertEquals(rig.stored().length, 2);
+    assertEquals(rig.backupsInBucket().length, 2);
   });
 }
 
 backupTest("a server that has lost a restore gets a backup", {}, async (rig) => {
-  await rig.ask({ kind: "Restore", point: `backup/${await rig.backedUp()}` });
+  await rig.runTransfer({ kind: "Restore", point: `backup/${await rig.createWithBackup()}` });
   await rig.world.run(SWEEP);
   rig.world.waive("commit-once", "the server forgets a commit, as after a failover");
   const stored = rig.transfers.storage.find(rig.status().providerId!)!;
   stored.ledger!.generation = 0;
-  await rig.skip(HOUR);
-  assertEquals(rig.stored().length, 3);
+  await rig.passTime(HOUR);
+  assertEquals(rig.backupsInBucket().length, 3);
 });

@@ -31,12 +31,12 @@ for (const [owner, tag] of Object.entries({ class: TAG.className, cluster: TAG.c
     `another ${owner}'s end marker does not let a lost database's backups expire`,
     {},
     async (rig) => {
-      const backup = await rig.backedUp();
+      const backup = await rig.createWithBackup();
       rig.transfers.servers.of("a")!.lose();
       markEnded(rig, backup, { [tag]: "another" });
       await rig.world.run(LIST);
-      await rig.skip(15 * DAY);
-      assertEquals(rig.stored(), [backup]);
+      await rig.passTime(15 * DAY);
+      assertEquals(rig.backupsInBucket(), [backup]);
     },
   );
 }
@@ -46,7 +46,7 @@ backupTest(
   {},
   async (rig) => {
     const { world, bucket } = rig;
-    const backup = await rig.backedUp("orders", { recoveryWindow: "0s" });
+    const backup = await rig.createWithBackup("orders", { recoveryWindow: "0s" });
     await world.delete("orders");
     await world.run(SWEEP);
     assertEquals(isNamedAsUnclaimed(rig), false);
@@ -64,20 +64,20 @@ backupTest(
   "a clock that is ahead holds back neither a live database's end marker nor the probe",
   {},
   async (rig) => {
-    const backup = await rig.backedUp();
-    for (let n = 0; n < 2; n++) await rig.ask({ kind: "Backup" });
+    const backup = await rig.createWithBackup();
+    for (let n = 0; n < 2; n++) await rig.runTransfer({ kind: "Backup" });
     rig.edit({ paused: true });
     const before = [...rig.bucket.objects.keys()];
     markEnded(rig, backup);
     rig.bucket.clockLeadMs = 20 * DAY;
     rig.process.restart();
-    await rig.skip(20 * DAY);
+    await rig.passTime(20 * DAY);
     assertEquals([...rig.bucket.objects.keys()], before);
   },
 );
 
 backupTest("a locked database keeps the end marker of a purge that has begun", {}, async (rig) => {
-  const backup = await rig.backedUp();
+  const backup = await rig.createWithBackup();
   await rig.world.delete("orders");
   markEnded(rig, backup);
   await rig.world.run(LIST);
@@ -85,7 +85,7 @@ backupTest("a locked database keeps the end marker of a purge that has begun", {
 });
 
 backupTest("a database whose resource is being deleted keeps its end marker", {}, async (rig) => {
-  const backup = await rig.backedUp();
+  const backup = await rig.createWithBackup();
   rig.edit({ paused: true });
   rig.world.cluster.delete("default", "orders");
   markEnded(rig, backup);
@@ -95,7 +95,7 @@ backupTest("a database whose resource is being deleted keeps its end marker", {}
 });
 
 backupTest("a database that is locked although it has a resource keeps its end marker", {}, async (rig) => {
-  const backup = await rig.backedUp();
+  const backup = await rig.createWithBackup();
   rig.edit({ paused: true });
   rig.world.cloud.edit(rig.status().providerId!, { state: "Locked" });
   await rig.world.run(SWEEP);
@@ -106,7 +106,7 @@ backupTest("a database that is locked although it has a resource keeps its end m
 
 backupTest("a sweep leaves the unfinished backup of another class's database", {}, async (rig) => {
   const { world, bucket } = rig;
-  const backup = await rig.backedUp("orders", { deletionPolicy: "Retain" });
+  const backup = await rig.createWithBackup("orders", { deletionPolicy: "Retain" });
   const id = rig.status().providerId!;
   await world.delete("orders");
   world.cloud.edit(id, { tags: { ...world.database(id)!.tags, [TAG.className]: "another" } });
@@ -119,34 +119,34 @@ backupTest("a sweep leaves the unfinished backup of another class's database", {
 /** Ways to lose the live data while a server still has a database with its name. */
 const LOSSES: Record<string, (rig: BackupRig) => unknown> = {
   "has failed": ({ world, status }) => world.cloud.edit(status().providerId!, { state: "Failed" }),
-  "is lost after a move": async ({ ask, world, transfers }) => {
-    await ask({ kind: "Move" });
+  "is lost after a move": async ({ runTransfer, world, transfers }) => {
+    await runTransfer({ kind: "Move" });
     await world.run(MINUTE);
     transfers.servers.of("b")!.lose();
   },
 };
 for (const [what, lose] of Object.entries(LOSSES)) {
   backupTest(`no backup of a database that ${what} expires`, {}, async (rig) => {
-    await rig.backedUp();
-    for (let n = 0; n < 2; n++) await rig.ask({ kind: "Backup" });
+    await rig.createWithBackup();
+    for (let n = 0; n < 2; n++) await rig.runTransfer({ kind: "Backup" });
     await lose(rig);
     await rig.world.run(SWEEP);
-    const before = rig.stored();
-    await rig.skip(15 * DAY);
-    assertEquals(rig.stored(), before);
+    const before = rig.backupsInBucket();
+    await rig.passTime(15 * DAY);
+    assertEquals(rig.backupsInBucket(), before);
   });
 }
 
 backupTest("an adopted database does not keep the earlier tenant's last backup", {}, async (rig) => {
-  await rig.backedUp("orders", { deletionPolicy: "Retain" });
+  await rig.createWithBackup("orders", { deletionPolicy: "Retain" });
   const providerId = rig.status().providerId!;
   await rig.world.delete("orders");
   rig.configure({}, { adoption: [{ namespace: "other", providerIds: [providerId] }] });
   rig.jobs.fate = () => ["fails", 0];
   rig.create("other/theirs", { providerId });
   await rig.world.available("other/theirs");
-  await rig.skip(15 * DAY);
-  assertEquals(rig.stored(), []);
+  await rig.passTime(15 * DAY);
+  assertEquals(rig.backupsInBucket(), []);
 });
 
 const copyOf = (backup: string) => ({
@@ -165,18 +165,20 @@ const BYSTANDERS: Record<string, (rig: BackupRig, backup: string) => unknown> = 
     create("copy", { ...copyOf(backup), paused: true });
     return world.run(SWEEP);
   },
-  "the check of another backup": ({ ask, stored }) =>
-    ask({ kind: "Restore", point: `backup/${stored().at(-1)}` }, "orders", { generation: undefined }),
+  "the check of another backup": ({ runTransfer, backupsInBucket }) =>
+    runTransfer({ kind: "Restore", point: `backup/${backupsInBucket().at(-1)}` }, "orders", {
+      generation: undefined,
+    }),
 };
 for (const [who, appear] of Object.entries(BYSTANDERS)) {
   backupTest(`${who} does not delay a backup's expiry`, { verifyInterval: "1d" }, async (rig) => {
-    const backup = await rig.backedUp();
-    for (let n = 0; n < 2; n++) await rig.skip(1.5 * DAY);
+    const backup = await rig.createWithBackup();
+    for (let n = 0; n < 2; n++) await rig.passTime(1.5 * DAY);
     await appear(rig, backup);
     await rig.world.run(5_000);
     rig.configure({ keep: "2d" });
     await rig.world.run(MINUTE);
-    assertEquals(rig.stored().includes(backup), false);
+    assertEquals(rig.backupsInBucket().includes(backup), false);
   });
 }
 
@@ -185,13 +187,13 @@ backupTest(
   {},
   async (rig) => {
     const { bucket } = rig;
-    const verified = await rig.backedUp();
-    await rig.ask({ kind: "Backup" });
+    const verified = await rig.createWithBackup();
+    await rig.runTransfer({ kind: "Backup" });
     rig.edit({ backupPolicy: "None" });
     bucket.tamper(rig.fileOf(verified, "dump").replace(verified, "20200101T000000Z-000000"));
     bucket.latencyMs = 1_000;
     bucket.listeners.push(() => rig.edit({ backupPolicy: "Scheduled", paused: true }));
-    await rig.skip(15 * DAY);
-    assertEquals([rig.stored(), bucket.having(FILES.dump).length], [[verified], 1]);
+    await rig.passTime(15 * DAY);
+    assertEquals([rig.backupsInBucket(), bucket.having(FILES.dump).length], [[verified], 1]);
   },
 );

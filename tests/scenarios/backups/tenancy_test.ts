@@ -14,13 +14,13 @@ import { type BackupRig, backupTest, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
 /** Asserts that a resource and its namespace can neither see, restore nor copy a backup of `default/orders`. */
 async function assertHidden(
-  { world, ask, listed, create, status }: BackupRig,
+  { world, runTransfer, backupsInStatus, create, status }: BackupRig,
   backup: string,
   name = "default/orders",
 ) {
   assertEquals([
-    listed(name).includes(backup),
-    await ask({ kind: "Restore", point: `backup/${backup}` }, name),
+    backupsInStatus(name).includes(backup),
+    await runTransfer({ kind: "Restore", point: `backup/${backup}` }, name),
   ], [
     false,
     "Refused",
@@ -33,8 +33,8 @@ async function assertHidden(
 }
 
 /** Backs up `orders`, and deletes it but not its database. */
-async function retained({ backedUp, status, world }: BackupRig) {
-  const backup = await backedUp("orders", { deletionPolicy: "Retain" });
+async function retained({ createWithBackup, status, world }: BackupRig) {
+  const backup = await createWithBackup("orders", { deletionPolicy: "Retain" });
   const providerId = status().providerId!;
   await world.delete("orders");
   return { backup, providerId };
@@ -50,8 +50,8 @@ backupTest(
     await rig.verified();
     await assertHidden(rig, backup);
     rig.process.restart();
-    await rig.skip(15 * DAY);
-    assertEquals([rig.stored()[0], rig.listed().includes(backup)], [backup, false]);
+    await rig.passTime(15 * DAY);
+    assertEquals([rig.backupsInBucket()[0], rig.backupsInStatus().includes(backup)], [backup, false]);
   },
 );
 
@@ -61,27 +61,27 @@ backupTest(
   async (rig) => {
     const { backup, providerId } = await retained(rig);
     rig.configure({}, { adoption: [{ namespace: "other", providerIds: [providerId] }] });
-    const own = await rig.backedUp("other/theirs", { providerId });
+    const own = await rig.createWithBackup("other/theirs", { providerId });
     await assertHidden(rig, backup, "other/theirs");
     rig.jobs.fate = () => ["fails", 0];
-    await rig.skip(15 * DAY);
-    assertEquals(rig.stored(), [own]);
+    await rig.passTime(15 * DAY);
+    assertEquals(rig.backupsInBucket(), [own]);
   },
 );
 
 backupTest("another cluster's backups in the same bucket are neither read nor expired", {}, async (rig) => {
   const { bucket, world } = rig;
-  const backup = await rig.backedUp("orders", { recoveryWindow: "0s" });
+  const backup = await rig.createWithBackup("orders", { recoveryWindow: "0s" });
   await world.delete("orders");
   const key = rig.fileOf(backup, "manifest");
   const value = structuredClone(bucket.objects.get(key)!.value) as Manifest;
   value.database.tags[TAG.cluster] = "another";
   bucket.tamper(key, { value });
   await world.run(LIST);
-  await rig.backedUp();
+  await rig.createWithBackup();
   await assertHidden(rig, backup);
-  for (const days of [15, 13]) await rig.skip(days * DAY);
-  assertEquals(rig.stored()[0], backup);
+  for (const days of [15, 13]) await rig.passTime(days * DAY);
+  assertEquals(rig.backupsInBucket()[0], backup);
 });
 
 backupTest(
@@ -90,14 +90,16 @@ backupTest(
   async (rig) => {
     const { backup, providerId } = await retained(rig);
     assertEquals(
-      await rig.backedUp("sales", { providerId, deletionPolicy: "Delete", recoveryWindow: "0s" }),
+      await rig.createWithBackup("sales", { providerId, deletionPolicy: "Delete", recoveryWindow: "0s" }),
       backup,
     );
     assertEquals(
-      await rig.ask({ kind: "Restore", point: `backup/${backup}` }, "sales", { generation: undefined }),
+      await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }, "sales", {
+        generation: undefined,
+      }),
       "Checked",
     );
-    await rig.ask({ kind: "Backup" }, "sales");
+    await rig.runTransfer({ kind: "Backup" }, "sales");
     await rig.world.delete("sales");
     assertEquals(rig.bucket.having(END_MARKER).length, 2);
   },
@@ -110,8 +112,11 @@ backupTest(
     const { backup, providerId } = await retained(rig);
     await provisionSkipping(rig.world, providerId, { connectionSecretRef: {} });
     await rig.verified();
-    await rig.skip(15 * DAY);
-    assertEquals([rig.listed()[0], await rig.ask({ kind: "Restore", point: `backup/${backup}` })], [
+    await rig.passTime(15 * DAY);
+    assertEquals([
+      rig.backupsInStatus()[0],
+      await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }),
+    ], [
       backup,
       "Complete",
     ]);
@@ -140,8 +145,8 @@ for (const [what, [name, spec]] of Object.entries(DEPARTURES)) {
   backupTest(`a previous cluster's backups stay with the tenant that ${what}`, {}, async (rig) => {
     const { world } = rig;
     const { backup, recovery } = await inherited(rig, name, spec);
-    if (spec.backupPolicy !== "None") await rig.ask({ kind: "Backup" }, name);
-    assertEquals(rig.listed(name)[0], backup);
+    if (spec.backupPolicy !== "None") await rig.runTransfer({ kind: "Backup" }, name);
+    assertEquals(rig.backupsInStatus(name)[0], backup);
     await world.delete(name);
     world.kube.recreateNamespace("default");
     world.processes[0]!.crash("restarted");
@@ -150,7 +155,7 @@ for (const [what, [name, spec]] of Object.entries(DEPARTURES)) {
     await rig.verified();
     await assertHidden(rig, backup);
     rig.configure({}, { recovery: { ...recovery, namespaceMatch: "Name" } });
-    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
+    assertEquals(await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }), "Complete");
   });
 }
 
@@ -159,11 +164,11 @@ backupTest(
   {},
   async (rig) => {
     const { backup, providerId, recovery } = await inherited(rig, "orders", { deletionPolicy: "Retain" });
-    await rig.ask({ kind: "Backup" });
+    await rig.runTransfer({ kind: "Backup" });
     await rig.world.delete("orders");
     rig.world.kube.recreateNamespace("default");
     rig.configure({}, { recovery, adoption: [{ namespace: "default", providerIds: [providerId] }] });
-    await rig.backedUp("orders", { providerId });
+    await rig.createWithBackup("orders", { providerId });
     await assertHidden(rig, backup);
   },
 );
@@ -181,9 +186,9 @@ backupTest(
     });
     rig.create("orders", { className: "silver", providerId });
     await world.available("orders");
-    for (const _ of [1, 2, 3]) await rig.ask({ kind: "Backup" });
-    await rig.skip(8 * DAY);
-    const own = rig.listed().slice(1, -1);
+    for (const _ of [1, 2, 3]) await rig.runTransfer({ kind: "Backup" });
+    await rig.passTime(8 * DAY);
+    const own = rig.backupsInStatus().slice(1, -1);
     assertEquals(expiring(), own);
     rig.transfers.servers.of(providerId)!.lose();
     await world.run(2 * SWEEP);
@@ -193,11 +198,13 @@ backupTest(
 
 backupTest("a database whose tags name another tenant is not backed up in a loop", {}, async (rig) => {
   const { world } = rig;
-  const backup = await rig.backedUp();
+  const backup = await rig.createWithBackup();
   const id = rig.status().providerId!;
   world.cloud.edit(id, { tags: { ...world.database(id)!.tags, [TAG.namespaceUid]: "another" } });
-  await rig.skip(DAY);
-  assertEquals([world.condition("orders", "BackedUp"), rig.stored()], ["False/BackupFailed", [backup]]);
+  await rig.passTime(DAY);
+  assertEquals([world.condition("orders", "BackedUp"), rig.backupsInBucket()], ["False/BackupFailed", [
+    backup,
+  ]]);
 });
 
 backupTest(
@@ -213,7 +220,10 @@ backupTest(
       await world.available("orders");
       rig.configure({});
       await world.run(SWEEP);
-      assertEquals([rig.listed()[0], await rig.ask({ kind: "Restore", point: `backup/${backup}` })], [
+      assertEquals([
+        rig.backupsInStatus()[0],
+        await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }),
+      ], [
         backup,
         "Complete",
       ]);
@@ -223,7 +233,7 @@ backupTest(
     }
     world.kube.recreateNamespace("default");
     rig.configure({}, { adoption: [{ namespace: "default", providerIds: [providerId] }] });
-    await rig.backedUp("orders", { providerId });
+    await rig.createWithBackup("orders", { providerId });
     await assertHidden(rig, backup);
   },
 );

@@ -33,7 +33,7 @@ backupTest("a class can turn trials off", { verifyInterval: "0s" }, async (rig) 
 
 backupTest("a trial loads rows only once the class allows that", {}, async (rig) => {
   rig.jobs.fate = () => ["badRows", 0];
-  await rig.backedUp();
+  await rig.createWithBackup();
   assertEquals(trials(rig), ["True/BackedUp", "Schema passed"]);
   rig.configure(FULL);
   await rig.world.run(SWEEP);
@@ -45,12 +45,12 @@ for (const [verifyMaxSizeGb, result] of [[0, "Schema passed"], [2, "Full passed"
     `schema trials replace no full ones until the limit becomes ${verifyMaxSizeGb}`,
     FULL,
     async (rig) => {
-      await rig.backedUp();
+      await rig.createWithBackup();
       rig.jobs.fate = () => ["badRows", 0];
-      await rig.skip(8 * DAY);
+      await rig.passTime(8 * DAY);
       grow(rig);
       rig.jobs.fate = () => ["succeeds", 0];
-      for (const days of [15, 13]) await rig.skip(days * DAY);
+      for (const days of [15, 13]) await rig.passTime(days * DAY);
       assertEquals(trials(rig), [
         "False/TrialFailed",
         "Full passed",
@@ -76,7 +76,7 @@ backupTest("a lower limit does not overwrite a backup's full trial", { verifyMax
 });
 
 const AFTER_FULL_DISK: Record<string, readonly [(rig: BackupRig) => unknown, string]> = {
-  "verifyInterval has passed": [({ skip }) => skip(DAY), "Full passed"],
+  "verifyInterval has passed": [({ passTime }) => passTime(DAY), "Full passed"],
   "verifyInterval is shortened": [({ configure }) => configure({ verifyInterval: "1h" }), "Full passed"],
   "the limit is lowered": [({ configure }) => configure({ verifyMaxSizeGb: 0 }), "Schema passed"],
 };
@@ -93,9 +93,9 @@ for (const [what, [happen, result]] of Object.entries(AFTER_FULL_DISK)) {
     rig.process.restart();
     await world.run(SWEEP);
     server.bringBack();
-    await rig.skip(6 * DAY);
+    await rig.passTime(6 * DAY);
     world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "now" });
-    await rig.ask({ kind: "Backup" });
+    await rig.runTransfer({ kind: "Backup" });
     await world.run(SWEEP);
     assertEquals([trials(rig), rig.transfers.leftovers()], [["False/TrialFailed"], []]);
     await happen(rig);

@@ -156,9 +156,9 @@ Deno.test("an actor that crashes before recording the ID finds its database desp
   }
 });
 
-backupTest("a crash keeps the BackedUp condition", {}, async ({ world, process, backedUp }) => {
+backupTest("a crash keeps the BackedUp condition", {}, async ({ world, process, createWithBackup }) => {
   world.waive("operator-bug", "The test crashes an actor");
-  await backedUp();
+  await createWithBackup();
   const [runner] = process.operator.supervisor.runners;
   Object.assign(runner!.stores.backoff, {
     retryAt() {

@@ -102,7 +102,7 @@ backupTest("restores go before copies, and backups and moves keep their places",
     backup: { kind: "Backup" },
     copy2: "copy",
     copy3: "copy",
-    restore1: { kind: "Restore", point: `backup/${rig.listed("restore1")[0]}` },
+    restore1: { kind: "Restore", point: `backup/${rig.backupsInStatus("restore1")[0]}` },
     restore2: restoreOf(rig.transfers, "source"),
   });
   assertEquals(order, ["move", "restore1", "backup", "restore2", "copy1", "copy2", "copy3"]);
@@ -111,7 +111,7 @@ backupTest("restores go before copies, and backups and moves keep their places",
 lossTest("a recovery goes before a copy", async (rig) => {
   rig.server("c").cordoned = true;
   await rig.lose();
-  await rig.backedUp("source");
+  await rig.createWithBackup("source");
   await takeTurns(rig);
   assertEquals(await completionOrder(rig, { copy: "copy", orders: rig.advised() }), ["orders", "copy"]);
 });
@@ -195,8 +195,8 @@ backupTest("a class's status is written again soon after a failed write", {}, as
 lossTest(
   "in a rebuilt cluster, a neighbor's changes do not wake a resource that awaits its recovery",
   async (rig) => {
-    const process = rig.loseAll();
-    await rig.waits();
+    const process = rig.loseServerAndCluster();
+    await rig.assertAwaitsRecovery();
     const [runner] = process.operator.supervisor.runners;
     const { wakeAt } = runner!;
     rig.create("neighbor");

@@ -25,7 +25,7 @@ lossTest("an ObserveOnly resource is not lost with its server", async (rig, back
   await rig.world.run(MINUTE);
   rig.server("a").lose();
   await assertNotLost(rig);
-  assertEquals(await rig.ask({ kind: "Recovery", point: `backup/${backup}` }), "Refused");
+  assertEquals(await rig.runTransfer({ kind: "Recovery", point: `backup/${backup}` }), "Refused");
 });
 
 lossTest("an observer that asks to manage a lost database cannot recover it", async (rig) => {
@@ -60,7 +60,7 @@ lossTest(
     Object.defineProperty(server, "status", { value: { ...server.status, identity: undefined } });
     rig.process.restart();
     await assertNotLost(rig);
-    assertEquals(await rig.ask({ kind: "Recovery", point: `backup/${backup}` }), "Refused");
+    assertEquals(await rig.runTransfer({ kind: "Recovery", point: `backup/${backup}` }), "Refused");
   },
 );
 
@@ -79,27 +79,30 @@ const SPECS: Record<string, (id: string) => Partial<ExternalDatabaseSpec>> = {
 for (const [what, specFor] of Object.entries(SPECS)) {
   lossTest(`a new resource with ${what} is offered the lost database's backup`, async (rig, backup) => {
     const spec = specFor(rig.status().providerId!);
-    rig.loseAll();
+    rig.loseServerAndCluster();
     rig.edit(spec);
-    await rig.waits();
+    await rig.assertAwaitsRecovery();
     assertEquals(rig.status().recoveryPoint, `backup/${backup}`);
   });
 }
 
 lossTest("a new ObserveOnly resource is offered no backup", async (rig) => {
   const { providerId } = rig.status();
-  rig.loseAll();
+  rig.loseServerAndCluster();
   rig.edit({ managementPolicy: "ObserveOnly", providerId });
   await rig.world.run(SWEEP);
   assertEquals(rig.status().recoveryPoint, undefined);
 });
 
 lossTest("a new resource in another class waits, but cannot recover", async (rig, backup) => {
-  rig.loseAll();
+  rig.loseServerAndCluster();
   rig.classes.apply("silver", rig.classes.get("gold")!.spec);
   rig.edit({ className: "silver" });
-  await rig.waits();
-  assertEquals([rig.status().recoveryPoint, await rig.ask({ kind: "Recovery", point: `backup/${backup}` })], [
+  await rig.assertAwaitsRecovery();
+  assertEquals([
+    rig.status().recoveryPoint,
+    await rig.runTransfer({ kind: "Recovery", point: `backup/${backup}` }),
+  ], [
     undefined,
     "Refused",
   ]);
@@ -109,14 +112,14 @@ lossTest(
   "a purged database's newer backup is not offered in place of the lost one's",
   async (rig, backup) => {
     const { providerId } = rig.status();
-    rig.loseAll();
-    await rig.waits();
+    rig.loseServerAndCluster();
+    await rig.assertAwaitsRecovery();
     rig.edit({ recoveryWindow: "0s" });
     await followSkipAdvice(rig.world);
     await rig.verified();
     await rig.world.delete("orders");
     rig.create("orders", { providerId });
-    await rig.waits();
+    await rig.assertAwaitsRecovery();
     assertEquals(rig.status().recoveryPoint, `backup/${backup}`);
   },
 );
@@ -131,7 +134,7 @@ lossTest("a new resource does not take back the database that a lost one had ski
   rig.world.abandon("orders");
   await rig.world.delete("orders");
   rig.create();
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   assertEquals(rig.status().recoveryPoint, `backup/${backup}`);
 });
 

@@ -57,9 +57,9 @@ function dashboardList({ world, process }: LossRig): string[] {
   return rows.map(({ name, nested }) => nested ? `  ${name}` : name);
 }
 
-async function backUp({ edit, ask }: LossRig): Promise<void> {
+async function backUp({ edit, runTransfer }: LossRig): Promise<void> {
   edit({ backupPolicy: "Scheduled" });
-  assertEquals(await ask({ kind: "Backup" }), "Complete");
+  assertEquals(await runTransfer({ kind: "Backup" }), "Complete");
 }
 
 /** Drops a database and its record. */
@@ -170,13 +170,13 @@ async function keepOnlyBackups(rig: LossRig, providerId: string | undefined): Pr
   await backUp(rig);
   rig.server("b").lose();
   drop(rig, id);
-  rig.loseAll();
+  rig.loseServerAndCluster();
   await rig.world.run(SWEEP);
 }
 
 movedTest("the ID in an older backup skips a lost database", async (rig, middle) => {
   await keepOnlyBackups(rig, undefined);
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   rig.world.store.annotate(rig.world.get("orders")!.metadata, skipping(middle).annotations);
   await rig.world.available("orders");
 });
@@ -185,9 +185,9 @@ movedTest(
   "in a new cluster, a manifest with the ID from between two moves waits until it has the first ID",
   async (rig, middle) => {
     await keepOnlyBackups(rig, middle);
-    assertEquals([rig.status().providerId, rig.open().includes("c")], [undefined, false]);
+    assertEquals([rig.status().providerId, rig.writableServers().includes("c")], [undefined, false]);
     rig.edit({ providerId: rig.classes.get("gold")!.status!.backups!.unrecovered![0]!.id });
-    await rig.waits();
+    await rig.assertAwaitsRecovery();
     await rig.recover();
   },
   ["imported"], // A created database does not move while its ID is in the spec.

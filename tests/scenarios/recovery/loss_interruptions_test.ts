@@ -18,7 +18,7 @@ const OPEN: Record<string, (rig: LossRig, backup: string) => Promise<void>> = {
   "a restore": (rig, backup) => rig.begin({ kind: "Restore", point: `backup/${backup}` }),
   "a move": (rig) => rig.begin({ kind: "Move" }),
   async "an undo"(rig, backup) {
-    await rig.ask({ kind: "Restore", point: `backup/${backup}` });
+    await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` });
     rig.transfers.errors.set("commit", OUTAGE);
     await rig.begin(undoOf(rig.transfers, "orders"), "Committing");
     rig.transfers.errors.clear();
@@ -41,14 +41,14 @@ for (const [what, begin] of sample(Object.entries(OPEN))) {
     const old = await rig.lose();
     await rig.recover();
     await rig.bringBack(old);
-    assertEquals([rig.open().length, rig.transfers.leftovers()], [1, []]);
+    assertEquals([rig.writableServers().length, rig.transfers.leftovers()], [1, []]);
   });
 
   lossTest(`a server that is unlisted during ${what} serves again once it is listed`, async (rig, backup) => {
     await begin(rig, backup);
     await rig.bringBack(await rig.lose());
     await rig.world.available("orders");
-    assertEquals([rig.open(), rig.transfers.leftovers()], [["a"], []]);
+    assertEquals([rig.writableServers(), rig.transfers.leftovers()], [["a"], []]);
   });
 }
 
@@ -59,10 +59,10 @@ for (const [lost, kept] of [["a", "b"], ["b", "a"]] as const) {
     rig.server(lost).lose();
     rig.transfers.errors.clear();
     await rig.ends("Complete");
-    if (lost === "b") await rig.waits().then(() => rig.recover());
+    if (lost === "b") await rig.assertAwaitsRecovery().then(() => rig.recover());
     await rig.bringBack(lost);
     await rig.world.available("orders");
-    assertEquals([rig.open(), rig.transfers.leftovers()], [[kept], []]);
+    assertEquals([rig.writableServers(), rig.transfers.leftovers()], [[kept], []]);
   });
 }
 
@@ -106,18 +106,18 @@ lossTest("a recovery that loses its target can be repeated on a third server", a
   await rig.ends("Failed");
   await rig.recover();
   await rig.bringBack("b");
-  assertEquals([rig.open(), rig.transfers.leftovers()], [["a", "c"], []]);
+  assertEquals([rig.writableServers(), rig.transfers.leftovers()], [["a", "c"], []]);
 });
 
 /** Each makes `orders` await a recovery. */
 const LOSSES: Record<string, (rig: LossRig) => Promise<unknown>> = {
   "a server": (rig) => rig.lose(),
   "a cluster"(rig) {
-    rig.loseAll();
-    return rig.waits();
+    rig.loseServerAndCluster();
+    return rig.assertAwaitsRecovery();
   },
   async "a move's new server"(rig) {
-    await rig.ask({ kind: "Move" });
+    await rig.runTransfer({ kind: "Move" });
     await rig.lose();
   },
 };
@@ -129,7 +129,7 @@ for (const what of sample(["a server", "a cluster"])) {
     await rig.begin();
     await rig.bringBack("a");
     await rig.world.available("orders");
-    assertEquals(rig.open(), ["a"]);
+    assertEquals(rig.writableServers(), ["a"]);
   });
 
   lossTest(
@@ -140,8 +140,8 @@ for (const what of sample(["a server", "a cluster"])) {
       if (what === "a server") rig.world.abandon("orders");
       await rig.world.delete("orders");
       rig.create();
-      await rig.waits();
-      assertEquals([rig.listed(), rig.transfers.leftovers()], [[backup], []]);
+      await rig.assertAwaitsRecovery();
+      assertEquals([rig.backupsInStatus(), rig.transfers.leftovers()], [[backup], []]);
     },
   );
 }

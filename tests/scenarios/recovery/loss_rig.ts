@@ -19,7 +19,7 @@ function setUpLoss(world: World) {
   const rig = setUpBackups(world, {}, ["a", "b", "c"]);
   const { transfers, status } = rig;
   const server = (id: string) => transfers.servers.of(id)!;
-  const waits = async (name = "orders") => {
+  const assertAwaitsRecovery = async (name = "orders") => {
     await world.reaches(name, "Ready", "False/AwaitingRecovery", 2 * SWEEP, 1_000);
     await world.run(SWEEP);
   };
@@ -28,13 +28,13 @@ function setUpLoss(world: World) {
     ...rig,
     server,
     /** Waits until a resource awaits a recovery, and for the poll after that. */
-    waits,
+    assertAwaitsRecovery,
     advised,
     /** Loses the server of `orders`, and returns the ID of its database. */
     async lose() {
       const id = status().providerId!;
       server(id).lose();
-      await waits();
+      await assertAwaitsRecovery();
       return id;
     },
     async bringBack(id: string) {
@@ -42,20 +42,20 @@ function setUpLoss(world: World) {
       await world.run(2 * SWEEP);
     },
     /** Loses the server `a` and the cluster, and starts an operator whose class may take over. */
-    loseAll() {
+    loseServerAndCluster() {
       server("a").lose();
       world.replaceCluster();
       rig.configure({}, { recovery: { previousClusters: [...world.kube.previousClusters] } });
       return rig.start();
     },
     /** Sets the class's `previousClusters` to the clusters with these numbers. The first has the number 0. */
-    list(...numbers: number[]) {
+    setPreviousClusters(...numbers: number[]) {
       const previousClusters = numbers.map((n) => world.kube.previousClusters[n]!);
       rig.configure({}, { recovery: { previousClusters } });
     },
     /** Recovers `orders`, and returns the ID of its database once that is available. */
     async recover(intent = advised()) {
-      assertEquals(await rig.ask(intent), "Complete", status().transfer?.message);
+      assertEquals(await rig.runTransfer(intent), "Complete", status().transfer?.message);
       await world.available("orders");
       return status().providerId!;
     },
@@ -66,7 +66,7 @@ function setUpLoss(world: World) {
     },
     ends: (phase: string) => world.waitFor(() => status().transfer?.phase === phase, 3 * SWEEP, 1_000),
     /** Returns the servers, listed or not, on which a database accepts writes. */
-    open: () =>
+    writableServers: () =>
       transfers.storage.all().filter((each) => transfers.storage.acceptsWrites(each)).map(({ cloud }) =>
         serverOf(cloud.id)
       ).sort(),
@@ -89,7 +89,7 @@ export function lossTest(
   originTests(name, origins, (origin) =>
     withLossRig(async (rig) => {
       const spec = origin === "imported" ? prepareImport(rig.world.cloud, rig.classes) : {};
-      const backup = await rig.backedUp("orders", spec);
+      const backup = await rig.createWithBackup("orders", spec);
       // A manifest with `providerId` never starts empty, so it would have nothing to skip.
       if (origin === "imported") rig.edit({ providerId: undefined });
       await body(rig, backup);

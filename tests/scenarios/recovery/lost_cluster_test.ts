@@ -12,28 +12,28 @@ import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { type LossRig, lossTest } from "./loss_rig.ts";
 
 lossTest("the same manifest waits in a new cluster, and gets its data back", async (rig) => {
-  rig.loseAll();
-  await rig.waits();
-  await rig.skip(15 * DAY);
+  rig.loseServerAndCluster();
+  await rig.assertAwaitsRecovery();
+  await rig.passTime(15 * DAY);
   await rig.recover();
   await rig.bringBack("a");
-  assertEquals(rig.open(), ["b"]);
+  assertEquals(rig.writableServers(), ["b"]);
 });
 
 lossTest("a waiting resource takes back its database if the server returns", async (rig) => {
   const id = rig.status().providerId!;
-  rig.loseAll();
-  await rig.waits();
+  rig.loseServerAndCluster();
+  await rig.assertAwaitsRecovery();
   await rig.bringBack(id);
-  assertEquals([rig.status().providerId, rig.open()], [id, ["a"]]);
+  assertEquals([rig.status().providerId, rig.writableServers()], [id, ["a"]]);
 });
 
 /** Recovers `orders` and loses it again, with the cluster. Returns the ID of the first database, which is back. */
 async function loseTwice(rig: LossRig): Promise<string> {
   const first = await rig.lose();
   await rig.recover();
-  await rig.ask({ kind: "Backup" });
-  rig.loseAll();
+  await rig.runTransfer({ kind: "Backup" });
+  rig.loseServerAndCluster();
   rig.server("b").lose();
   await rig.bringBack("a");
   return first;
@@ -46,9 +46,9 @@ lossTest("a new resource gets a database that a recovery has replaced if it name
 
 lossTest("a new resource does not take back a database that a recovery has replaced", async (rig) => {
   await loseTwice(rig);
-  assertEquals([rig.status().providerId, await rig.ask(rig.advised())], [undefined, "Refused"]);
+  assertEquals([rig.status().providerId, await rig.runTransfer(rig.advised())], [undefined, "Refused"]);
   rig.server("a").lose();
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   await rig.recover();
   await rig.bringBack("a");
   assertEquals(leftBehindIn(rig.status())?.[0]?.kind, "Returned");
@@ -57,39 +57,39 @@ lossTest("a new resource does not take back a database that a recovery has repla
 lossTest("a take-back waits for the bucket's first response", async (rig) => {
   await rig.lose();
   await rig.recover();
-  await rig.ask({ kind: "Backup" });
+  await rig.runTransfer({ kind: "Backup" });
   rig.bucket.latencyMs = 10_000;
-  rig.loseAll();
+  rig.loseServerAndCluster();
   rig.server("b").lose();
   await rig.bringBack("a");
   assertEquals(rig.status().providerId, undefined);
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
 });
 
 lossTest("a take-back goes on while the bucket fails", async (rig) => {
   const id = rig.status().providerId!;
   rig.bucket.fault = "slow";
-  rig.loseAll();
+  rig.loseServerAndCluster();
   await rig.bringBack(id);
   assertEquals(rig.status().providerId, id);
 });
 
 lossTest("a returned database does not expire its successor's last backup", async (rig) => {
-  rig.loseAll();
-  await rig.waits();
+  rig.loseServerAndCluster();
+  await rig.assertAwaitsRecovery();
   await rig.recover();
-  await rig.ask({ kind: "Backup" });
+  await rig.runTransfer({ kind: "Backup" });
   await rig.lose();
-  const last = rig.stored().at(-1);
+  const last = rig.backupsInBucket().at(-1);
   await rig.bringBack("a");
-  await rig.skip(15 * DAY);
-  assertEquals(rig.stored().at(-1), last);
+  await rig.passTime(15 * DAY);
+  assertEquals(rig.backupsInBucket().at(-1), last);
 });
 
 lossTest("a new cluster can reopen what a move left behind", async (rig) => {
   const old = rig.status().providerId;
-  await rig.ask({ kind: "Move" });
-  rig.loseAll();
+  await rig.runTransfer({ kind: "Move" });
+  rig.loseServerAndCluster();
   rig.server("b").lose();
   await rig.bringBack("a");
   assertEquals(await rig.recover(), old);
@@ -97,11 +97,11 @@ lossTest("a new cluster can reopen what a move left behind", async (rig) => {
 
 lossTest("a create waits for the bucket's first list, but not for later ones", async (rig) => {
   rig.bucket.fault = "down";
-  rig.loseAll();
+  rig.loseServerAndCluster();
   await rig.world.run(SWEEP);
-  assertEquals(rig.open(), ["a"]);
+  assertEquals(rig.writableServers(), ["a"]);
   rig.bucket.fault = undefined;
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   rig.bucket.fault = "down";
   await rig.world.run(SWEEP);
   rig.create("sales");
@@ -110,27 +110,30 @@ lossTest("a create waits for the bucket's first list, but not for later ones", a
 
 lossTest("a manifest that cannot be decrypted counts as a backup", async (rig) => {
   rig.setKeys("wrong");
-  rig.loseAll();
-  await rig.waits();
+  rig.loseServerAndCluster();
+  await rig.assertAwaitsRecovery();
   rig.setKeys("first");
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   await rig.recover();
 });
 
 lossTest("a resource that starts empty leaves the lost database's backups", async (rig, backup) => {
-  rig.loseAll();
-  await rig.waits();
+  rig.loseServerAndCluster();
+  await rig.assertAwaitsRecovery();
   await followSkipAdvice(rig.world);
   await rig.verified();
-  await rig.skip(15 * DAY);
-  assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
+  await rig.passTime(15 * DAY);
+  assertEquals(await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }), "Complete");
 });
 
 lossTest("a cluster that does not replace the old one waits, but cannot recover", async (rig, backup) => {
-  rig.loseAll();
+  rig.loseServerAndCluster();
   rig.configure({});
-  await rig.waits();
-  assertEquals([rig.listed(), await rig.ask({ kind: "Recovery", point: `backup/${backup}` })], [
+  await rig.assertAwaitsRecovery();
+  assertEquals([
+    rig.backupsInStatus(),
+    await rig.runTransfer({ kind: "Recovery", point: `backup/${backup}` }),
+  ], [
     [],
     "Refused",
   ]);
@@ -142,20 +145,26 @@ lossTest("a namespace that is created again recovers only with namespaceMatch Na
   await rig.world.delete("orders");
   rig.world.kube.recreateNamespace("default");
   rig.create();
-  await rig.waits();
-  assertEquals([rig.listed(), await rig.ask({ kind: "Recovery", point: `backup/${backup}` })], [
+  await rig.assertAwaitsRecovery();
+  assertEquals([
+    rig.backupsInStatus(),
+    await rig.runTransfer({ kind: "Recovery", point: `backup/${backup}` }),
+  ], [
     [],
     "Refused",
   ]);
   rig.configure({}, { recovery: { namespaceMatch: "Name" } });
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   await rig.recover();
 });
 
 lossTest("another namespace cannot recover from a tenant's backup", async (rig, backup) => {
-  await rig.backedUp("other/orders");
+  await rig.createWithBackup("other/orders");
   await rig.lose();
-  assertEquals(await rig.ask({ kind: "Recovery", point: `backup/${backup}` }, "other/orders"), "Refused");
+  assertEquals(
+    await rig.runTransfer({ kind: "Recovery", point: `backup/${backup}` }, "other/orders"),
+    "Refused",
+  );
 });
 
 lossTest("a preview's namespace that is created again does not wait", async ({ world, edit, create }) => {
@@ -172,8 +181,8 @@ lossTest(
   async (rig, backup) => {
     rig.edit({ recoveryWindow: "0s" });
     await rig.world.delete("orders");
-    await rig.backedUp();
-    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
+    await rig.createWithBackup();
+    assertEquals(await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }), "Complete");
   },
 );
 
@@ -183,13 +192,13 @@ lossTest("a same-named resource recovers a database that was dropped by hand", a
   await rig.world.run(2 * SWEEP);
   await rig.world.delete("orders");
   rig.create();
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   await rig.recover();
 });
 
 lossTest("recover waits for a resource that the new operator has not checked yet", async (rig) => {
   rig.bucket.latencyMs = 2_000;
-  rig.loseAll();
+  rig.loseServerAndCluster();
   await runPlugin(rig.world, recover, "gold --yes", [], rig.classes);
   assertEquals(rig.status().transfer?.phase, "Complete");
 });

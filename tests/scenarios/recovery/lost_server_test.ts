@@ -16,10 +16,10 @@ import { lossTest } from "./loss_rig.ts";
 lossTest("a lost database is neither recreated nor recovered after a mere check", async (rig, backup) => {
   rig.edit({ onMissing: "Recreate" });
   const id = await rig.lose();
-  await rig.skip(15 * DAY);
+  await rig.passTime(15 * DAY);
   assertEquals(rig.status().state, "Drifted");
-  assertEquals(await rig.ask(rig.advised(), "orders", { generation: undefined }), "Checked");
-  assertEquals([rig.open(), rig.stored()], [["a"], [backup]]);
+  assertEquals(await rig.runTransfer(rig.advised(), "orders", { generation: undefined }), "Checked");
+  assertEquals([rig.writableServers(), rig.backupsInBucket()], [["a"], [backup]]);
   await rig.bringBack(id);
   await rig.world.available("orders");
   assertEquals(rig.status().providerId, id);
@@ -28,17 +28,17 @@ lossTest("a lost database is neither recreated nor recovered after a mere check"
 lossTest("a recovery loads the backup that it names, and keeps the password", async (rig) => {
   const password = () => rig.world.secrets.read("orders-connection")!["password"];
   const before = password();
-  await rig.ask({ kind: "Backup" });
-  await rig.ask({ kind: "Backup" });
+  await rig.runTransfer({ kind: "Backup" });
+  await rig.runTransfer({ kind: "Backup" });
   await rig.lose();
-  const id = await rig.recover({ kind: "Recovery", point: `backup/${rig.stored()[1]}` });
+  const id = await rig.recover({ kind: "Recovery", point: `backup/${rig.backupsInBucket()[1]}` });
   assertEquals(password(), before);
   assert(rig.world.database(id)!.login);
 });
 
 lossTest("a recovered database's backup gives way to other recoveries, but not for long", async (rig) => {
   const { world, transfers } = rig;
-  await rig.backedUp("other/slow");
+  await rig.createWithBackup("other/slow");
   await rig.lose();
   rig.jobs.fate = () => ["succeeds", HOUR];
   requestTransfer(transfers, "other/slow", recoveryOf(transfers, "other/slow")!);
@@ -53,24 +53,24 @@ lossTest("a recovered database's backup gives way to other recoveries, but not f
 });
 
 lossTest("all backups from before a recovery stay until a later one passes a trial", async (rig) => {
-  for (let day = 0; day < 2; day++) await rig.skip(DAY);
-  const earlier = rig.stored();
+  for (let day = 0; day < 2; day++) await rig.passTime(DAY);
+  const earlier = rig.backupsInBucket();
   await rig.lose();
   rig.jobs.fate = () => ["unloadable", 0];
   await rig.recover();
-  await rig.skip(15 * DAY);
-  assertEquals(rig.stored().slice(0, 3), earlier);
+  await rig.passTime(15 * DAY);
+  assertEquals(rig.backupsInBucket().slice(0, 3), earlier);
   rig.jobs.fate = () => ["succeeds", 0];
-  for (const days of [1, 13]) await rig.skip(days * DAY);
-  assertEquals(rig.stored().filter((id) => earlier.includes(id)), []);
+  for (const days of [1, 13]) await rig.passTime(days * DAY);
+  assertEquals(rig.backupsInBucket().filter((id) => earlier.includes(id)), []);
 });
 
 lossTest("a recovery is refused until every listed server was read", async (rig) => {
   await rig.lose();
   rig.server("c").stop();
   rig.process.restart();
-  await rig.waits();
-  assertEquals(await rig.ask(rig.advised()), "Refused");
+  await rig.assertAwaitsRecovery();
+  assertEquals(await rig.runTransfer(rig.advised()), "Refused");
   await rig.bringBack("c");
   await rig.recover();
 });
@@ -85,20 +85,20 @@ lossTest("a database is not recovered twice, even if its status forgets the firs
   await rig.lose();
   const [status, intent] = [rig.status(), rig.advised()];
   await rig.recover();
-  assertEquals(await rig.ask(intent), "Refused");
+  assertEquals(await rig.runTransfer(intent), "Refused");
   rig.world.editStatus("orders", status);
   rig.process.restart();
-  await rig.waits();
-  assertEquals([await rig.ask(intent), rig.open()], ["Refused", ["a", "b"]]);
+  await rig.assertAwaitsRecovery();
+  assertEquals([await rig.runTransfer(intent), rig.writableServers()], ["Refused", ["a", "b"]]);
 });
 
 lossTest("a returned database is locked, and purged only with its successor", async (rig) => {
   const old = await rig.lose();
   await rig.recover();
   await rig.bringBack(old);
-  assertEquals(rig.open(), ["b"]);
+  assertEquals(rig.writableServers(), ["b"]);
   rig.edit({ recoveryWindow: "5m" });
-  await rig.skip(7 * DAY);
+  await rig.passTime(7 * DAY);
   assertEquals(leftBehindIn(rig.status())?.map(({ kind, expiresAt }) => [kind, expiresAt]), [[
     "Returned",
     undefined,
@@ -129,7 +129,7 @@ lossTest("after a second loss, a returned database is reopened only by name", as
   assertEquals(rig.status().recoveryPoint, BACKUP_PREFIX + backup);
   assertEquals(await rig.recover({ kind: "Recovery", point: leftBehindIn(rig.status())![0]!.name }), old);
   await rig.bringBack(second);
-  assertEquals(rig.open(), ["a"]);
+  assertEquals(rig.writableServers(), ["a"]);
 });
 
 lossTest("two lost databases that return become two restore points", async (rig) => {
@@ -139,14 +139,16 @@ lossTest("two lost databases that return become two restore points", async (rig)
   }
   rig.server("a").bringBack();
   await rig.bringBack("b");
-  assertEquals([rig.open(), new Set(leftBehindIn(rig.status())?.map(({ name }) => name)).size], [["c"], 2]);
+  assertEquals([rig.writableServers(), new Set(leftBehindIn(rig.status())?.map(({ name }) => name)).size], [[
+    "c",
+  ], 2]);
 });
 
 lossTest("a returned database stays open while the recovered one is missing", async (rig) => {
   const old = await rig.lose();
   rig.world.cloud.remove(await rig.recover());
   await rig.bringBack(old);
-  assertEquals(rig.open(), ["a"]);
+  assertEquals(rig.writableServers(), ["a"]);
 });
 
 lossTest("a database that returns after its resource's deletion is locked too", async (rig) => {
@@ -154,7 +156,7 @@ lossTest("a database that returns after its resource's deletion is locked too", 
   const id = await rig.recover();
   await rig.world.delete("orders");
   await rig.bringBack(old);
-  assertEquals(rig.open(), []);
+  assertEquals(rig.writableServers(), []);
   rig.create();
   await rig.world.available("orders");
   assertEquals(rig.status().providerId, id);
@@ -166,9 +168,9 @@ lossTest("a deleted database that returns after its recovery outlasts its window
   rig.server(old).lose();
   await rig.world.run(SWEEP);
   rig.create();
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   await rig.recover();
-  await rig.skip(7 * DAY);
+  await rig.passTime(7 * DAY);
   await rig.bringBack(old);
   assertEquals([leftBehindIn(rig.status())?.[0]?.providerId, rig.bucket.having(END_MARKER)], [old, []]);
 });
@@ -177,11 +179,11 @@ lossTest("a lost database's last backup stays until a new one is verified", asyn
   await rig.lose();
   rig.jobs.fate = () => ["unloadable", 2_000];
   await rig.recover();
-  await rig.skip(15 * DAY);
-  assertEquals(rig.stored()[0], backup);
+  await rig.passTime(15 * DAY);
+  assertEquals(rig.backupsInBucket()[0], backup);
   rig.jobs.fate = () => ["succeeds", 2_000];
-  for (const days of [8, 13]) await rig.skip(days * DAY);
-  assert(!rig.stored().includes(backup));
+  for (const days of [8, 13]) await rig.passTime(days * DAY);
+  assert(!rig.backupsInBucket().includes(backup));
 });
 
 lossTest(
@@ -213,10 +215,10 @@ lossTest("a server that fails before the next poll still counts its newest datab
 
 lossTest("a move names the server that is reserved for recoveries", async (rig) => {
   await rig.lose();
-  await rig.backedUp("sales");
+  await rig.createWithBackup("sales");
   Object.defineProperty(rig.server("c"), "endpoint", { value: rig.status().endpoint });
   await rig.world.run(2 * SWEEP);
-  assertEquals(await rig.ask({ kind: "Move" }, "sales", { generation: undefined }), "Refused");
+  assertEquals(await rig.runTransfer({ kind: "Move" }, "sales", { generation: undefined }), "Refused");
   assert(
     rig.status("sales").transfer!.message!.includes("identity=a"),
     rig.status("sales").transfer!.message,

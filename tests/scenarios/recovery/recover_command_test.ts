@@ -24,44 +24,44 @@ function loseWithRecord({ world, transfers: { storage, oracle }, status }: LossR
 /** Each spoils the newest backup, and returns the backups to choose from. The message must offer the first. */
 const FLAWS: Record<string, (rig: LossRig) => Promise<("newest" | "older")[]>> = {
   async "failed its trial"(rig) {
-    await rig.skip(8 * DAY);
-    const key = rig.fileOf(rig.stored().at(-1)!, "trial");
+    await rig.passTime(8 * DAY);
+    const key = rig.fileOf(rig.backupsInBucket().at(-1)!, "trial");
     const value = { ...rig.bucket.objects.get(key)!.value as Trial, error: "The server lacked a library." };
     rig.bucket.tamper(key, { value });
     return ["newest", "older"];
   },
   async "is empty"(rig) {
     rig.dropTables();
-    await rig.skip(DAY);
+    await rig.passTime(DAY);
     return ["older", "newest"];
   },
   async "is of a database that was created again by hand"(rig) {
     rig.transfers.recreate(rig.status().providerId!);
-    await rig.skip(DAY);
+    await rig.passTime(DAY);
     return ["newest", "older"];
   },
   async "is of a database that was created again by hand, and left empty"(rig) {
     rig.transfers.recreate(rig.status().providerId!);
     rig.dropTables();
-    await rig.skip(DAY);
+    await rig.passTime(DAY);
     return ["older", "newest"];
   },
   async "is unreadable"(rig) {
-    await rig.skip(DAY);
-    rig.bucket.objects.delete(rig.fileOf(rig.stored().at(-1)!, "description"));
+    await rig.passTime(DAY);
+    rig.bucket.objects.delete(rig.fileOf(rig.backupsInBucket().at(-1)!, "description"));
     return ["older"];
   },
 };
 for (const [flaw, spoil] of Object.entries(FLAWS)) {
-  for (const loss of ["lose", "loseAll"] as const) {
+  for (const loss of ["lose", "loseServerAndCluster"] as const) {
     const where = loss === "lose" ? "" : ", in a new cluster";
     lossTest(`recover takes nothing if the newest backup ${flaw}${where}`, async (rig, older) => {
       const order = await spoil(rig);
-      const offered = order.map((which) => which === "older" ? older : rig.stored().at(-1));
+      const offered = order.map((which) => which === "older" ? older : rig.backupsInBucket().at(-1));
       await rig[loss]();
       const output = await exitsWith(1, rig);
-      assertStringIncludes(output, rig.stored().at(-1)!);
-      assertEquals([rig.status().transfer, rig.open()], [undefined, ["a"]]);
+      assertStringIncludes(output, rig.backupsInBucket().at(-1)!);
+      assertEquals([rig.status().transfer, rig.writableServers()], [undefined, ["a"]]);
       assertEquals(output.match(/(?<=--from=backup.)\S+/g), [offered[0]]);
       for (const text of [...offered, "#if-the-newest-backup-has-a-problem"]) {
         assertStringIncludes(output, text!);
@@ -82,7 +82,7 @@ lossTest(
   "the advice for a dropped database starts with a newer backup that failed its trial",
   async (rig, older) => {
     await FLAWS["failed its trial"]!(rig);
-    const newest = rig.stored().at(-1);
+    const newest = rig.backupsInBucket().at(-1);
     rig.world.cloud.remove(rig.status().providerId!);
     const output = await exitsWith(1, rig);
     assertEquals(output.match(/(?<=--from=backup.)\S+/g), [newest, older]);
@@ -98,24 +98,24 @@ lossTest(
     await rig.world.waitFor(() => rig.status().recoveryPoint !== undefined, 2 * SWEEP, 1_000);
     rig.server("a").stop();
     await rig.world.run(2 * SWEEP);
-    assertEquals([rig.status().recoveryPoint, await rig.ask(rig.advised())], [undefined, "Refused"]);
+    assertEquals([rig.status().recoveryPoint, await rig.runTransfer(rig.advised())], [undefined, "Refused"]);
   },
 );
 
 lossTest("recover tries no older backup after the newest has failed to load", async (rig, older) => {
   rig.jobs.fate = () => ["unloadable", 2_000];
-  await rig.ask({ kind: "Backup" });
+  await rig.runTransfer({ kind: "Backup" });
   await rig.lose();
   const output = await exitsWith(1, rig);
   for (const advice of [older, UNLOADABLE_ADVICE]) assertStringIncludes(output, advice);
-  assertEquals([rig.status().transfer?.phase, rig.open()], ["Failed", ["a"]]);
+  assertEquals([rig.status().transfer?.phase, rig.writableServers()], ["Failed", ["a"]]);
 });
 
 lossTest(
   "recover does not take what a move left behind while newer backups are out of sight",
   async (rig) => {
-    assertEquals(await rig.ask({ kind: "Move" }), "Complete");
-    await rig.skip(DAY);
+    assertEquals(await rig.runTransfer({ kind: "Move" }), "Complete");
+    await rig.passTime(DAY);
     rig.configure({}, { backups: undefined });
     await rig.lose();
     await exitsWith(1, rig);
@@ -124,7 +124,7 @@ lossTest(
     rig.world.cluster.setStatus("default", "orders", { ...rig.status(), internal });
     await rig.world.run(SWEEP);
     await exitsWith(1, rig);
-    assertEquals(rig.open(), ["b"]);
+    assertEquals(rig.writableServers(), ["b"]);
     rig.configure({});
   },
 );
@@ -134,7 +134,7 @@ lossTest("recover takes an empty backup only if none has data, and says so once"
   rig.jobs.fate = () => ["unloadable", 0];
   for (const name of ["unused", "broken"]) rig.create(name);
   await rig.world.run(2 * SWEEP);
-  await rig.ask({ kind: "Backup" }, "broken");
+  await rig.runTransfer({ kind: "Backup" }, "broken");
   await rig.world.reaches("broken", "BackedUp", "False/TrialFailed");
   await rig.lose();
   const output = await exitsWith(1, rig);
@@ -183,7 +183,7 @@ lossTest("recover fails for a database that was just dropped, and names its rest
 
 lossTest("recover brings back many databases that are missing with their records, in place", async (rig) => {
   const others = ["b", "c", "d", "e", "f"];
-  for (const name of others) await rig.backedUp(name);
+  for (const name of others) await rig.createWithBackup(name);
   const names = ["orders", ...others];
   const ids = names.map((name) => loseWithRecord(rig, name));
   await exitsWith(0, rig);
@@ -254,14 +254,14 @@ lossTest(
     await loseRetained(rig);
     rig.create("sales", { restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` } });
     await world.available("sales");
-    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }, "sales"), "Complete");
+    assertEquals(await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }, "sales"), "Complete");
     const id = idsToSkip(await exitsWith(1, rig));
     rig.create();
     world.store.annotate(world.get("orders")!.metadata, skipping(id!).annotations);
     await world.available("orders");
     await world.delete("orders");
     await exitsWith(0, rig);
-    assertEquals(rig.stored()[0], backup);
+    assertEquals(rig.backupsInBucket()[0], backup);
   },
 );
 
@@ -269,7 +269,7 @@ lossTest("recover ignores the backups of a purged database", async (rig, backup)
   rig.edit({ recoveryWindow: "0s" });
   await rig.world.delete("orders");
   await exitsWith(0, rig);
-  assertEquals(rig.stored(), [backup]);
+  assertEquals(rig.backupsInBucket(), [backup]);
 });
 
 lossTest("recover fails while the bucket cannot be listed", async (rig) => {
@@ -281,7 +281,7 @@ lossTest("recover fails while the bucket cannot be listed", async (rig) => {
 
 lossTest("recover only notes another cluster's backups, until the class lists that cluster", async (rig) => {
   const { endpoint } = rig.status();
-  rig.loseAll();
+  rig.loseServerAndCluster();
   const previousClusters = [...rig.world.kube.previousClusters];
   rig.configure({});
   await rig.world.delete("orders");
@@ -308,7 +308,7 @@ lossTest(
     )!;
     const manifest = JSON.stringify(rig.bucket.objects.get(key)!.value);
     rig.bucket.tamper(key, { value: JSON.parse(manifest.replaceAll('"gold"', '"silver"')) });
-    await rig.skip(DAY);
+    await rig.passTime(DAY);
     rig.create();
     await rig.world.reaches("orders", "Synced", "False/AwaitingRecovery");
     assertStringIncludes(rig.world.message("orders"), 'className "silver"');

@@ -56,10 +56,10 @@ for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
       `a resource that started empty because ${why} reports its backups until they are ${how}`,
       async (rig, backup) => {
         const { world } = rig;
-        const process = rig.loseAll();
+        const process = rig.loseServerAndCluster();
         await startEmpty(rig);
         await world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
-        await rig.skip(15 * DAY);
+        await rig.passTime(15 * DAY);
         assertEquals([world.condition("orders", "Ready"), unrecovered(rig)], ["True/Available", 1]);
         assertNotMatch(await exitsWith(1, rig), /\brm\b/);
 
@@ -69,7 +69,7 @@ for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
         process.restart();
         await world.run(SWEEP);
         assertEquals([world.condition("orders", "Synced"), unrecovered(rig)], ["True/Available", 0]);
-        assert(rig.stored().includes(backup));
+        assert(rig.backupsInBucket().includes(backup));
         await exitsWith(0, rig);
       },
     );
@@ -78,7 +78,7 @@ for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
 
 /** Lets `orders` start empty in a new cluster, and waits until it reports its backups. */
 async function startEmptyAndReport(rig: LossRig): Promise<void> {
-  rig.loseAll();
+  rig.loseServerAndCluster();
   await EMPTY_STARTS["the class lacked its bucket"]!(rig);
   await rig.world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
 }
@@ -89,7 +89,7 @@ skipTest("a look at a backup does not end the report of backups", async (rig, ba
   const point = `backup/${backup}`;
   rig.create("look", { restoreFrom: { database: { name: "orders" }, point } });
   await world.available("look");
-  assertEquals(await rig.ask({ kind: "Restore", point }, "look"), "Complete");
+  assertEquals(await rig.runTransfer({ kind: "Restore", point }, "look"), "Complete");
   await world.delete("look");
   await world.run(SWEEP);
   assertEquals([world.condition("orders", "Synced"), unrecovered(rig)], ["False/DatabaseExists", 1]);
@@ -122,20 +122,20 @@ skipTest(
   },
 );
 
-for (const loss of ["lose", "loseAll"] as const) {
+for (const loss of ["lose", "loseServerAndCluster"] as const) {
   const where = loss === "lose" ? "its server" : "its cluster";
   skipTest(
     `a restored backup is offered again if ${where} is lost before the next backup`,
     async (rig, backup) => {
       const { world, jobs } = rig;
       await startEmptyAndReport(rig);
-      await rig.ask({ kind: "Backup" });
+      await rig.runTransfer({ kind: "Backup" });
       const { fate } = jobs;
       jobs.fate = () => [rig.status().internal?.scheduledTransfer ? "fails" : "succeeds", 2_000];
       await follow(rig, world.message("orders"));
       await world.run(SWEEP);
       rig.server(rig.status().providerId!).lose();
-      if (loss === "loseAll") rig.loseAll();
+      if (loss === "loseServerAndCluster") rig.loseServerAndCluster();
       jobs.fate = fate;
       assertEquals(await follow(rig, await exitsWith(1, rig)), backup);
       await exitsWith(0, rig);
@@ -181,15 +181,15 @@ const REPEATS: Record<string, readonly [(rig: LossRig) => Promise<void>, (rig: L
   "after the server is lost": [startEmptyInSameCluster, (rig) => rig.lose()],
   "after the cluster is lost": [startEmptyAndReport, async (rig) => {
     rig.server(rig.status().providerId!).lose();
-    rig.loseAll();
-    await rig.waits();
+    rig.loseServerAndCluster();
+    await rig.assertAwaitsRecovery();
   }],
 };
 for (const [when, [startEmpty, happen]] of Object.entries(REPEATS)) {
   lossTest(`a second restore ${when} leaves another lost database undecided`, async (rig, backup) => {
     const { world, jobs } = rig;
     await startEmptyAndReport(rig);
-    await rig.ask({ kind: "Backup" });
+    await rig.runTransfer({ kind: "Backup" });
     const other = rig.status().providerId!;
     rig.server(other).lose();
     await startEmpty(rig);
@@ -212,8 +212,8 @@ skipTest(
   async (rig) => {
     const id = rig.status().providerId!;
     rig.edit({ providerId: id.split("/")[1] });
-    rig.loseAll();
-    await rig.waits();
+    rig.loseServerAndCluster();
+    await rig.assertAwaitsRecovery();
     await followSkipAdvice(rig.world);
     await rig.world.run(SWEEP);
     assertEquals(rig.world.condition("orders", "Ready"), "False/Conflict");
@@ -222,7 +222,7 @@ skipTest(
 
 skipTest("neither a restart nor an undelete ends the report of backups", async (rig) => {
   const { world } = rig;
-  const process = rig.loseAll();
+  const process = rig.loseServerAndCluster();
   await EMPTY_STARTS["the class lacked its bucket"]!(rig);
   await world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
   const seen = new Set<string>();
@@ -253,9 +253,9 @@ for (const [whose, arrange] of Object.entries(BACKUPS)) {
     if (whose === "unreadable") {
       world.waive("await-recovery", "The oracle knows IDs, and not keys in the bucket");
     }
-    const process = rig.loseAll();
+    const process = rig.loseServerAndCluster();
     arrange(rig);
-    await rig.waits();
+    await rig.assertAwaitsRecovery();
     process.crash();
     await followSkipAdvice(world);
     rig.start();
@@ -266,21 +266,21 @@ for (const [whose, arrange] of Object.entries(BACKUPS)) {
     await world.delete("orders");
     world.kube.recreateNamespace("default");
     rig.create();
-    await rig.waits();
+    await rig.assertAwaitsRecovery();
   });
 }
 
 skipTest("with a stale annotation, a new cluster waits for the later database's backups", async (rig) => {
   const { world } = rig;
   const first = rig.status().providerId!;
-  rig.loseAll();
+  rig.loseServerAndCluster();
   await followSkipAdvice(world);
   const backup = await rig.verified();
   const { metadata } = world.get("orders")!;
   rig.server(rig.status().providerId!).lose();
-  rig.loseAll();
+  rig.loseServerAndCluster();
   world.store.annotate(metadata, skipping(first, metadata.uid).annotations);
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   assertEquals(rig.advised(), { kind: "Recovery", point: `backup/${backup}` });
 });
 
@@ -289,18 +289,18 @@ skipTest(
   async (rig, backup) => {
     const { world } = rig;
     const production = rig.status().providerId!;
-    rig.loseAll();
+    rig.loseServerAndCluster();
     rig.configure({});
     await followSkipAdvice(world);
     await rig.verified();
     rig.server(rig.status().providerId!).lose();
-    rig.loseAll();
+    rig.loseServerAndCluster();
     rig.configure({}, { recovery: { previousClusters: [...world.kube.previousClusters].slice(0, 1) } });
     world.store.annotate(world.get("orders")!.metadata, skipping(production).annotations);
-    await rig.waits();
+    await rig.assertAwaitsRecovery();
     assertStringIncludes(world.message("orders"), 'skip-database-"');
     removeSkip(world);
-    await rig.waits();
+    await rig.assertAwaitsRecovery();
     assertEquals(rig.advised(), { kind: "Recovery", point: `backup/${backup}` });
   },
 );
@@ -308,28 +308,28 @@ skipTest(
 skipTest("a waiting resource lists each other cluster that has backups of its name", async (rig) => {
   const { world } = rig;
   const production = rig.status().providerId!;
-  rig.loseAll();
+  rig.loseServerAndCluster();
   rig.configure({});
   await followSkipAdvice(world);
   await rig.verified();
   rig.server(rig.status().providerId!).lose();
-  rig.loseAll();
+  rig.loseServerAndCluster();
   rig.configure({});
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   const [first, second] = world.kube.previousClusters;
   for (const cluster of [first, second]) {
     assertMatch(world.message("orders"), new RegExp(`"${cluster}"[^"]*\\d{4}-\\d\\d-\\d\\dT`));
   }
   rig.configure({}, { recovery: { previousClusters: [first!] } });
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   assertStringIncludes(await rig.recover(), production.split("/")[1]!);
 });
 
 skipTest(
   "after a copy of a lost database's backup, the waiting resource goes on waiting",
   async (rig, backup) => {
-    rig.loseAll();
-    await rig.waits();
+    rig.loseServerAndCluster();
+    await rig.assertAwaitsRecovery();
     rig.create("opened", { restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` } });
     await rig.world.available("opened");
     await rig.world.run(SWEEP);
@@ -344,5 +344,5 @@ skipTest("a database that Recreate has replaced is not reported, but nobody has 
   await rig.world.run(4 * SWEEP);
   assertEquals([rig.world.condition("orders", "Synced"), unrecovered(rig)], ["True/Available", 0]);
   await eraseAndApply(rig);
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
 });

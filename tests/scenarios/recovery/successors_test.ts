@@ -18,17 +18,17 @@ const loaded = ({ status }: LossRig) => status().transferHistory?.[0]?.source.ba
 /** Loses the second cluster with the server `b`, and starts a third that lists only the first. Returns the second's ID. */
 function loseSecond(rig: LossRig): string {
   rig.server("b").lose();
-  rig.loseAll();
-  rig.list(0);
+  rig.loseServerAndCluster();
+  rig.setPreviousClusters(0);
   return rig.world.kube.previousClusters[1]!;
 }
 
 /** Recovers `orders` in a second cluster, and returns the ID of its backup there. */
 async function recoverInSecond(rig: LossRig): Promise<string> {
-  rig.loseAll();
+  rig.loseServerAndCluster();
   await exitsWith(0, rig);
   await rig.world.run(SWEEP);
-  return rig.listed().at(-1)!;
+  return rig.backupsInStatus().at(-1)!;
 }
 
 lossTest("recover takes nothing until the class lists the cluster with the newest backup", async (rig) => {
@@ -40,7 +40,7 @@ lossTest("recover takes nothing until the class lists the cluster with the newes
   assertEquals([rig.status().recoveryPoint, loaded(rig)], [undefined, undefined]);
   await exitsWith(1, rig, `--ignore-cluster=${rig.world.kube.previousClusters[0]}`);
   await assertRejects(() => runPlugin(rig.world, restore, "orders --from=backup/latest --yes"));
-  rig.list(0, 1);
+  rig.setPreviousClusters(0, 1);
   await exitsWith(0, rig);
   assertEquals(loaded(rig), newest);
 });
@@ -53,14 +53,14 @@ lossTest("--ignore-cluster takes the older data, and the notes come before the p
   assertEquals([notes!.includes(second), loaded(rig)], [true, older]);
   // The choice can still be corrected.
   await rig.world.run(SWEEP);
-  rig.list(0, 1);
-  assertEquals(await rig.ask({ kind: "Restore", point: `backup/${newest}` }), "Complete");
+  rig.setPreviousClusters(0, 1);
+  assertEquals(await rig.runTransfer({ kind: "Restore", point: `backup/${newest}` }), "Complete");
 });
 
 lossTest("restore takes an older backup that a person names", async (rig, older) => {
   await recoverInSecond(rig);
   loseSecond(rig);
-  await rig.waits();
+  await rig.assertAwaitsRecovery();
   await runPlugin(rig.world, restore, `orders --from=backup/${older} --yes`);
   assertEquals(loaded(rig), older);
 });
@@ -81,14 +81,14 @@ const USES: Record<string, (rig: LossRig) => Promise<unknown>> = {
     await exitsWith(0, rig);
     const { providerId } = rig.status();
     await rig.world.delete("orders");
-    await rig.backedUp("sales", { providerId });
+    await rig.createWithBackup("sales", { providerId });
     await rig.world.delete("sales");
   },
 };
 for (const [what, use] of Object.entries(USES)) {
   lossTest(`recover takes nothing if an unlisted cluster has ${what} the database`, async (rig) => {
-    rig.loseAll();
-    await rig.waits();
+    rig.loseServerAndCluster();
+    await rig.assertAwaitsRecovery();
     await use(rig);
     const second = loseSecond(rig);
     if (rig.world.get("orders") === undefined) rig.create();
@@ -98,14 +98,14 @@ for (const [what, use] of Object.entries(USES)) {
 }
 
 lossTest("recover takes nothing if another tenant has a later backup", async (rig, older) => {
-  await rig.ask({ kind: "Backup" });
+  await rig.runTransfer({ kind: "Backup" });
   await rig.lose();
-  const key = rig.fileOf(rig.stored().at(-1)!, "manifest");
+  const key = rig.fileOf(rig.backupsInBucket().at(-1)!, "manifest");
   const value = structuredClone(rig.bucket.objects.get(key)!.value) as Manifest;
   value.database.tags[TAG.namespaceUid] = "another";
   rig.bucket.tamper(key, { value });
   const output = await exitsWith(1, rig);
-  assertEquals(output.includes(rig.stored().at(-1)!), false);
+  assertEquals(output.includes(rig.backupsInBucket().at(-1)!), false);
   assertEquals(await follow(rig, output), older);
 });
 
@@ -116,10 +116,10 @@ lossTest("a resource that started empty offers no older backup than an unlisted 
   world.waive("await-recovery", "The operator cannot know of the bucket");
   classes.apply("gold", { provider: "postgres" }, { isDefault: true });
   await world.available("orders");
-  rig.list(0);
+  rig.setPreviousClusters(0);
   assertNotMatch(await exitsWith(1, rig), /--from=/);
   assertStringIncludes(world.message("orders"), second);
-  rig.list(0, 1);
+  rig.setPreviousClusters(0, 1);
   assertEquals(await follow(rig, await exitsWith(1, rig)), newest);
   await exitsWith(0, rig);
 });
@@ -129,7 +129,7 @@ for (const [what, url] of Object.entries({ "a mistyped prefix": MISTYPED_URL, "n
     const { world } = rig;
     world.waive("await-recovery", "The operator cannot know of the backups");
     rig.edit({ backupPolicy: "None" });
-    rig.loseAll();
+    rig.loseServerAndCluster();
     const recovery = { previousClusters: [...world.kube.previousClusters] };
     rig.configure(url ? { url } : {}, { recovery, ...(!url && { backups: undefined }) });
     await world.available("orders");
@@ -137,7 +137,7 @@ for (const [what, url] of Object.entries({ "a mistyped prefix": MISTYPED_URL, "n
     for (const fact of [...recovery.previousClusters, url ?? "spec.backups"]) {
       assertStringIncludes(output, fact);
     }
-    rig.list(0);
+    rig.setPreviousClusters(0);
     assertEquals(await follow(rig, await exitsWith(1, rig)), backup);
     await exitsWith(0, rig);
   });
@@ -146,8 +146,8 @@ for (const [what, url] of Object.entries({ "a mistyped prefix": MISTYPED_URL, "n
 lossTest(
   "recover loads nothing while a listed cluster has no folder, unless that is ignored",
   async (rig, backup) => {
-    rig.loseAll();
-    rig.loseAll();
+    rig.loseServerAndCluster();
+    rig.loseServerAndCluster();
     const [flag] = /--ignore-cluster=[\w-]+/.exec(await exitsWith(1, rig))!;
     assertEquals(loaded(rig), undefined);
     await exitsWith(0, rig, flag);
@@ -189,8 +189,8 @@ lossTest(
     rig.configure({ url: "s3://bucket/another" }, { recovery });
     await world.run(SWEEP);
     // Neither the survivor's new backups nor those of a deleted database show that the URL is right.
-    await rig.backedUp("orders", { deletionPolicy: "Retain" });
-    await rig.backedUp("brief");
+    await rig.createWithBackup("orders", { deletionPolicy: "Retain" });
+    await rig.createWithBackup("brief");
     await world.delete("brief");
     await exitsWith(1, rig);
     for (const [key, object] of earlier) objects.set(key, object);
@@ -205,23 +205,23 @@ lossTest(
     const { world } = rig;
     world.waive("await-recovery", "The operator cannot know of the backups");
     rig.edit({ recoveryWindow: "0s" });
-    rig.loseAll().crash();
+    rig.loseServerAndCluster().crash();
     rig.configure({}, { backups: undefined });
     await world.run(SWEEP);
     rig.start();
     await world.available("orders");
-    rig.list(0);
+    rig.setPreviousClusters(0);
     assertEquals(await follow(rig, await exitsWith(1, rig)), backup);
     await world.run(SWEEP);
     await world.delete("orders");
     world.kube.recreateNamespace("default");
     rig.create();
-    await rig.waits();
+    await rig.assertAwaitsRecovery();
     assertStringIncludes(world.message("orders"), "namespaceMatch");
     await followSkipAdvice(world, "orders");
     await world.available("orders");
     await world.run(SWEEP);
-    assertEquals(rig.listed().includes(backup), false);
-    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Refused");
+    assertEquals(rig.backupsInStatus().includes(backup), false);
+    assertEquals(await rig.runTransfer({ kind: "Restore", point: `backup/${backup}` }), "Refused");
   },
 );

@@ -27,7 +27,7 @@ lossTest("a class names an unwatched namespace until it is listed again", async 
 
 lossTest("a retained database in an unwatched namespace gets no warning, also after a move", async (rig) => {
   rig.edit({ deletionPolicy: "Retain" });
-  assertEquals(await rig.ask({ kind: "Move" }), "Complete");
+  assertEquals(await rig.runTransfer({ kind: "Move" }), "Complete");
   await rig.world.delete("orders");
   await watchOnly(rig, "other");
   assertEquals([rig.world.cloud.databases().length, messageOf(rig, "Configured")], [2, ""]);
@@ -43,23 +43,27 @@ lossTest(
     );
     await world.delete("orders");
     await watchOnly(rig, "other");
-    await rig.skip(60 * DAY);
-    assertEquals([world.cloud.databases().length, rig.stored()], [1, [backup]]);
+    await rig.passTime(60 * DAY);
+    assertEquals([world.cloud.databases().length, rig.backupsInBucket()], [1, [backup]]);
     assertMatch(messageOf(rig, "Configured"), /\bdefault\b/);
 
     world.kube.recreateNamespace("default");
     await watchOnly(rig, "default");
-    await rig.skip(DAY);
+    await rig.passTime(DAY);
     await watchOnly(rig, "other");
-    assertEquals([world.cloud.databases(), rig.stored(), messageOf(rig, "Configured")], [[], [], ""]);
+    assertEquals([world.cloud.databases(), rig.backupsInBucket(), messageOf(rig, "Configured")], [
+      [],
+      [],
+      "",
+    ]);
   },
 );
 
 const LOSSES: Record<string, (rig: LossRig) => unknown> = {
   "its server": (rig) => rig.server("a").lose(),
-  "its server and the cluster": (rig) => rig.loseAll(),
+  "its server and the cluster": (rig) => rig.loseServerAndCluster(),
   "its server, the cluster and its manifest"(rig) {
-    rig.loseAll();
+    rig.loseServerAndCluster();
     rig.world.cluster.vanish("default", "orders");
   },
 };

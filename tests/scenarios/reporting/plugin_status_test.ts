@@ -8,18 +8,18 @@ import { backupTest, DAY } from "../backups/backup_rig.ts";
 import { lossTest } from "../recovery/loss_rig.ts";
 
 lossTest("the status of a database with two weeks of backups fits one screen", async (rig) => {
-  for (let day = 1; day < 14; day++) await rig.skip(DAY);
-  await rig.ask({ kind: "Backup" });
-  await rig.ask({ kind: "Restore", point: `backup/${rig.stored().at(-1)}` });
-  await rig.skip(0);
+  for (let day = 1; day < 14; day++) await rig.passTime(DAY);
+  await rig.runTransfer({ kind: "Backup" });
+  await rig.runTransfer({ kind: "Restore", point: `backup/${rig.backupsInBucket().at(-1)}` });
+  await rig.passTime(0);
   const summary = await runPlugin(rig.world, status, "orders");
   const lines = summary.split("\n");
   assert(lines.length <= 30 && lines.every((line) => line.length <= 100), summary);
 
   const verbose = await runPlugin(rig.world, status, "orders --verbose");
-  assertEquals(rig.stored().filter((id) => !verbose.includes(id)), []);
+  assertEquals(rig.backupsInBucket().filter((id) => !verbose.includes(id)), []);
   const { state, restorePoints } = JSON.parse(await runPlugin(rig.world, status, "orders -o json"));
-  assertEquals([state, restorePoints.length], ["Available", rig.stored().length + 1]);
+  assertEquals([state, restorePoints.length], ["Available", rig.backupsInBucket().length + 1]);
 });
 
 lossTest("the status of a lost database leads with the cause, and with a command that works", async (rig) => {

@@ -181,7 +181,7 @@ backupTest("no step of a scheduled backup or its trial looks like a problem", {}
   rig.world.cluster.fault = ({ verb }) => {
     if (verb === "patchStatus" && rig.status().internal?.wasReady) details.push(detailIn(rig));
   };
-  await rig.backedUp();
+  await rig.createWithBackup();
   const commits = details.filter(({ activeState }) => activeState.endsWith(".committing"));
   assertEquals(
     new Set(commits.map(({ transfers }) => transfers![0]!.kind)),
@@ -195,7 +195,10 @@ backupTest("no step of a scheduled backup or its trial looks like a problem", {}
 });
 
 backupTest("a restore's page gives its progress once, in the transfer's panel", {}, async (rig) => {
-  requestTransfer(rig.transfers, "orders", { kind: "Restore", point: `backup/${await rig.backedUp()}` });
+  requestTransfer(rig.transfers, "orders", {
+    kind: "Restore",
+    point: `backup/${await rig.createWithBackup()}`,
+  });
   await rig.world.waitFor(() => rig.status().transfer?.phase === "Filling");
   const detail = detailIn(rig);
   fleet([detail.row]);
@@ -211,7 +214,7 @@ Deno.test("the chart shows a crashed actor before the status does", async () => 
 });
 
 lossTest("a lost database's page gives the cause once, and claims no field to be in sync", async (rig) => {
-  await rig.ask({ kind: "Backup" });
+  await rig.runTransfer({ kind: "Backup" });
   await rig.lose();
   const detail = detailIn(rig);
   fleet([detail.row]);
@@ -227,7 +230,7 @@ lossTest("a lost database's page gives the cause once, and claims no field to be
 
 lossTest("the list shows the last backup, and warns if the next one fails", async (rig) => {
   rig.bucket.fault = "down";
-  await rig.skip(DAY);
+  await rig.passTime(DAY);
   fleet(fleetRows(rig.process.operator, rig.world.clock));
   const html = await show("/");
   assertEquals(/class="last-backup"><time datetime="(.*?)"/i.exec(html)![1], rig.status().lastBackupAt);
