@@ -11,7 +11,7 @@ import { type Kube, startKube } from "../tests/e2e/support/kube.ts";
 import { fastCloud } from "../tests/e2e/support/operator.ts";
 import { type BackgroundCommand, startBackground, stopBackground } from "../tests/e2e/support/process.ts";
 import { usageOf } from "./process_usage.ts";
-import { denoFlags } from "../tests/unit/cli/support.ts";
+import { denoFlags } from "../tests/support/subprocess.ts";
 import { Progress } from "../tools/progress.ts";
 import { type Build, startCommand, V8_FLAGS } from "./operator.ts";
 

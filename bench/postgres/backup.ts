@@ -23,7 +23,7 @@ import { runOrThrow } from "../../tests/e2e/support/process.ts";
 import { openBucket, startS3 } from "../../tests/e2e/support/s3.ts";
 import { eventually } from "../../tests/support/eventually.ts";
 import { backupsIn } from "../../tests/support/points.ts";
-import { tempDirectory } from "../../tests/unit/cli/support.ts";
+import { tempDirectory } from "../../tests/support/subprocess.ts";
 import { printLine } from "../../tools/output.ts";
 import { buildBundle } from "../../tools/release/bundle.ts";
 import { ROOT } from "../../tools/release/packages.ts";

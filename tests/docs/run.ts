@@ -11,7 +11,7 @@
 import { cp } from "node:fs/promises";
 import { dirname } from "node:path";
 import { assert, assertMatch } from "@std/assert";
-import { cleanEnv } from "../unit/cli/support.ts";
+import { cleanEnv } from "../support/subprocess.ts";
 import { codeBlocks, ROOT } from "./support.ts";
 
 /** The shell that runs a guide. */

@@ -5,7 +5,7 @@
  * @module
  */
 import { cp } from "node:fs/promises";
-import { mapFlags } from "../unit/cli/support.ts";
+import { mapFlags } from "../support/subprocess.ts";
 import { checkOut } from "../docs/run.ts";
 import { type Bug, BUGS } from "./bugs.ts";
 

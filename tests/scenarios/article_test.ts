@@ -11,7 +11,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { FINALIZER } from "../../src/api/constants.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import { API_ERRORS } from "../../src/providers/simulated/faults.ts";
-import { assertWithin } from "../support/crash_points.ts";
+import { assertWithin } from "../support/call_budget.ts";
 import { databaseOf, fleet, MINUTE, POLL_INTERVAL, SECOND, withOrders } from "../support/fleet.ts";
 import { assertNothingLeft } from "../support/lifecycle.ts";
 import { withOperator } from "../support/world.ts";

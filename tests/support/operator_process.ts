@@ -1,6 +1,6 @@
 /** Runs the operator in a subprocess. @module */
 import type { LogCode } from "../../src/telemetry/log.ts";
-import { Child } from "../unit/cli/support.ts";
+import { Child } from "./subprocess.ts";
 
 /** The environment of an operator process. */
 export interface Launch {

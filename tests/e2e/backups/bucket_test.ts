@@ -11,7 +11,7 @@ import { bucketOpener } from "../../../src/backups/open_bucket.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { HOUR } from "../../support/fleet.ts";
 import { eventually } from "../../support/eventually.ts";
-import { tempDirectory } from "../../unit/cli/support.ts";
+import { tempDirectory } from "../../support/subprocess.ts";
 import { makeCertificates } from "../support/certificates.ts";
 import { runJob, startJob } from "../support/local_jobs.ts";
 import { runOrThrow } from "../support/process.ts";

@@ -9,7 +9,7 @@ import { shellEnv } from "../../docs/run.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startOperator } from "../../support/operator_process.ts";
 import { backupsIn } from "../../support/points.ts";
-import { tempDirectory } from "../../unit/cli/support.ts";
+import { tempDirectory } from "../../support/subprocess.ts";
 import { ProductionFiles } from "../docs/production_files.ts";
 import { ORDERS, Reader } from "../docs/reader.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";

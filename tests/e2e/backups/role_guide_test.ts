@@ -6,7 +6,7 @@ import { BucketError } from "../../../src/backups/bucket.ts";
 import { sessionPolicy } from "../../../src/backups/role/session_policy.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { codeBlocks, readSection } from "../../docs/support.ts";
-import { tempDirectory } from "../../unit/cli/support.ts";
+import { tempDirectory } from "../../support/subprocess.ts";
 import { Reader } from "../docs/reader.ts";
 import { borrowKube } from "../support/borrowed_kube.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";

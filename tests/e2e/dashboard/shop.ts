@@ -5,7 +5,7 @@ import { generateX25519Identity } from "age-encryption";
 import { LocalJobs } from "../../../src/kube/local_jobs/jobs.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { shellEnv } from "../../docs/run.ts";
-import { tempDirectory } from "../../unit/cli/support.ts";
+import { tempDirectory } from "../../support/subprocess.ts";
 import { Reader } from "../docs/reader.ts";
 import { newServer, OPERATOR } from "../postgres/support.ts";
 import { CLASSES, SECRETS } from "../providers/cluster.ts";

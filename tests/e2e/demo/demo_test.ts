@@ -10,7 +10,7 @@ import { runDocument, shellEnv } from "../../docs/run.ts";
 import { blockWith, read } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
-import { type Child, denoArgs, tempDirectory } from "../../unit/cli/support.ts";
+import { type Child, denoArgs, tempDirectory } from "../../support/subprocess.ts";
 import { parseManifests, ROOT } from "../support/helm.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";

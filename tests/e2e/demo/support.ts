@@ -1,6 +1,6 @@
 /** Runs the demo with its PostgreSQL servers. */
 import { assertEquals } from "@std/assert";
-import { Child } from "../../unit/cli/support.ts";
+import { Child } from "../../support/subprocess.ts";
 
 /** The permissions of `deno task demo`. */
 export const PERMISSIONS = [

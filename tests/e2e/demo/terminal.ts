@@ -2,7 +2,7 @@
 import { stripVTControlCharacters } from "node:util";
 import { ROOT } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
-import { readText } from "../../unit/cli/support.ts";
+import { readText } from "../../support/subprocess.ts";
 import { run } from "../support/process.ts";
 
 const TO_FIRST_COLUMN = "\x1b[1G";

@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { HistoryAnswer } from "../../../src/actor/history/types.ts";
 import { linePattern } from "../../docs/run.ts";
 import { codeBlocks, read } from "../../docs/support.ts";
-import { denoFlags } from "../../unit/cli/support.ts";
+import { denoFlags } from "../../support/subprocess.ts";
 import { inOrder } from "../support/steps.ts";
 import { commandOf, runDemo } from "./readme.ts";
 import { PERMISSIONS } from "./support.ts";

@@ -23,7 +23,7 @@ import {
   succeeds,
 } from "../support/helm.ts";
 import { NAME } from "../support/installed.ts";
-import { tempDirectory } from "../../unit/cli/support.ts";
+import { tempDirectory } from "../../support/subprocess.ts";
 
 const read = Deno.readTextFileSync;
 const podOf = (objects: Manifest[]) => findKind(objects, "Deployment").spec.template.spec;

@@ -5,7 +5,7 @@ import { linePattern, shellEnv } from "../../docs/run.ts";
 import { blockWith, codeBlocks, read, readSection } from "../../docs/support.ts";
 import { startOperator } from "../../support/operator_process.ts";
 import { backupsIn } from "../../support/points.ts";
-import { tempDirectory } from "../../unit/cli/support.ts";
+import { tempDirectory } from "../../support/subprocess.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { installCrd } from "../support/crd.ts";
 import { applyAll, parseManifests, renderRbac, succeeds } from "../support/helm.ts";

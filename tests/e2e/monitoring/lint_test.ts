@@ -1,6 +1,6 @@
 /** Lints the names, units and help texts of the running operator's metrics. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { Child } from "../../unit/cli/support.ts";
+import { Child } from "../../support/subprocess.ts";
 import { eventually } from "../../support/eventually.ts";
 import { promtool } from "../support/promtool.ts";
 

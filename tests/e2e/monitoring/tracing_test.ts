@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
 import { serveCollector } from "../../support/collector.ts";
-import { Child, tempDirectory } from "../../unit/cli/support.ts";
+import { Child, tempDirectory } from "../../support/subprocess.ts";
 
 interface ExportedSpan {
   readonly traceId: string;

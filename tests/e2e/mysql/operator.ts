@@ -3,7 +3,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { waitFor } from "../../support/provider_calls.ts";
 import { LONG } from "../../support/long.ts";
-import { mapFlags } from "../../unit/cli/support.ts";
+import { mapFlags } from "../../support/subprocess.ts";
 import { installCrd } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { applyAll, type Manifest, parseManifests, renderChart, ROOT } from "../support/helm.ts";

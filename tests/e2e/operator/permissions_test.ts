@@ -1,6 +1,6 @@
 /** The operator with the chart's permissions, with missing permissions, and with HTTP authentication. */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import type { Child } from "../../unit/cli/support.ts";
+import type { Child } from "../../support/subprocess.ts";
 import { accountKubeconfig } from "../support/account.ts";
 import { installCrd } from "../support/crd.ts";
 import { applyAll, renderRbac } from "../support/helm.ts";

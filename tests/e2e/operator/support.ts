@@ -10,7 +10,7 @@ import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
-import type { Child } from "../../unit/cli/support.ts";
+import type { Child } from "../../support/subprocess.ts";
 import { connect } from "../kube/support.ts";
 import { type Namespace, until } from "../support/namespace.ts";
 import { httpProvider, type Launch, probe, startOperator } from "../../support/operator_process.ts";

@@ -6,7 +6,7 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { LOGGING_IN } from "../../../src/kube/job_messages.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { readSection } from "../../docs/support.ts";
-import { readText } from "../../unit/cli/support.ts";
+import { readText } from "../../support/subprocess.ts";
 import { App, isSleeping, MOVE, type Rig, startRig } from "../move/rig.ts";
 import { leftovers, RECORD_DATABASE, sql } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";

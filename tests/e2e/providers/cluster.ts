@@ -18,7 +18,7 @@ import { waitFor } from "../../support/provider_calls.ts";
 import { startOperator } from "../../support/operator_process.ts";
 import { SKIP_GUIDE } from "../../../src/api/skip_request.ts";
 import { advisedSkip } from "../../support/skips.ts";
-import type { Child } from "../../unit/cli/support.ts";
+import type { Child } from "../../support/subprocess.ts";
 import { PROVIDERS } from "../../../src/providers/index.ts";
 
 export const RESOURCES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";

@@ -1,7 +1,7 @@
 /** Runs the operator as a local process with the arguments, environment and permissions of its Deployment. */
 import { assertEquals } from "@std/assert";
 import { startOperator } from "../../support/operator_process.ts";
-import type { Child } from "../../unit/cli/support.ts";
+import type { Child } from "../../support/subprocess.ts";
 import { accountKubeconfig } from "./account.ts";
 import type { Kube } from "./kube.ts";
 import type { Manifest } from "./helm.ts";

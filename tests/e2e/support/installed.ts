@@ -1,6 +1,6 @@
 /** Installs the operator with Helm in a test cluster and runs it. */
 import { assert, assertEquals, assertNotMatch } from "@std/assert";
-import type { Child } from "../../unit/cli/support.ts";
+import type { Child } from "../../support/subprocess.ts";
 import { startDeployed } from "./deployed.ts";
 import { applyAll, CHART, helm, succeeds } from "./helm.ts";
 import { type Kube, startKube } from "./kube.ts";

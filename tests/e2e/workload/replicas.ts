@@ -1,7 +1,7 @@
 /** Two operator processes with leader election. @module */
 import { assert } from "@std/assert";
 import { startOperator } from "../../support/operator_process.ts";
-import type { Child } from "../../unit/cli/support.ts";
+import type { Child } from "../../support/subprocess.ts";
 import type { Kube } from "../support/kube.ts";
 import type { OperatorJobs } from "../support/local_jobs.ts";
 import { request } from "../support/namespace.ts";

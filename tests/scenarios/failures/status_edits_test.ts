@@ -8,7 +8,7 @@ import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { assertWithin } from "../../support/crash_points.ts";
+import { assertWithin } from "../../support/call_budget.ts";
 import { assertQuiet, databaseOf, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertCleanLifecycle, assertNothingLeft } from "../../support/lifecycle.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";

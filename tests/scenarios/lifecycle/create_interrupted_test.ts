@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { assertWithin } from "../../support/crash_points.ts";
+import { assertWithin } from "../../support/call_budget.ts";
 import { assertCleanLifecycle, CLOUDS, EXPIRING_TOKENS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { sample, STRIDE } from "../../support/sample.ts";

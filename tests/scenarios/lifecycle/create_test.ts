@@ -7,7 +7,7 @@ import { assert, assertEquals } from "@std/assert";
 import { type ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { assertWithin } from "../../support/crash_points.ts";
+import { assertWithin } from "../../support/call_budget.ts";
 import { POLL_INTERVAL } from "../../support/fleet.ts";
 import { assertCleanLifecycle } from "../../support/lifecycle.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";

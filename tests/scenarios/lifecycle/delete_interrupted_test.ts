@@ -6,7 +6,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { assertWithin } from "../../support/crash_points.ts";
+import { assertWithin } from "../../support/call_budget.ts";
 import { withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, CLOUDS } from "../../support/lifecycle.ts";
 import { sample, STRIDE } from "../../support/sample.ts";

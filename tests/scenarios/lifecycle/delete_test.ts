@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { assertWithin } from "../../support/crash_points.ts";
+import { assertWithin } from "../../support/call_budget.ts";
 import { databaseOf, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { STRIDE } from "../../support/sample.ts";

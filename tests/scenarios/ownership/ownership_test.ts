@@ -7,7 +7,7 @@ import { assert, assertEquals, assertNotEquals, assertNotMatch } from "@std/asse
 import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
-import { assertWithin } from "../../support/crash_points.ts";
+import { assertWithin } from "../../support/call_budget.ts";
 import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { CLOUDS, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { withFields } from "../../support/overlay.ts";

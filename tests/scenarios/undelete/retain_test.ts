@@ -8,7 +8,7 @@ import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
-import { assertWithin } from "../../support/crash_points.ts";
+import { assertWithin } from "../../support/call_budget.ts";
 import { databaseOf, fleet, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft } from "../../support/lifecycle.ts";
 import { inWorld, withOperator } from "../../support/world.ts";

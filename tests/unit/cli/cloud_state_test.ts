@@ -3,7 +3,7 @@ import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { CALL, createRequest } from "../../support/provider_calls.ts";
 import { longTest } from "../../support/long.ts";
-import { Child, tempDirectory } from "./support.ts";
+import { Child, tempDirectory } from "../../support/subprocess.ts";
 
 const PERMISSIONS = ["--allow-net=127.0.0.1", "--allow-env", "--allow-read", "--allow-write"];
 

@@ -17,7 +17,7 @@ import { silentLogger } from "../../../src/telemetry/log.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { systemRandom } from "../../../src/util/random.ts";
 import { eventually } from "../../support/eventually.ts";
-import { Child, filesIn, tempDirectory } from "./support.ts";
+import { Child, filesIn, tempDirectory } from "../../support/subprocess.ts";
 import { manifest } from "../../e2e/support/operator.ts";
 
 const PERMISSIONS = ["--allow-net=127.0.0.1", "--allow-env", "--allow-read", "--allow-write=.demo"];

@@ -5,7 +5,7 @@ import { longTest } from "../../support/long.ts";
 import { parseFlags } from "../../simulation/cli/flags.ts";
 import { runSeeds } from "../../simulation/harness/batch.ts";
 import { parsePin, pinFlags, type Pins } from "../../simulation/harness/plans/pins.ts";
-import { denoFlags } from "./support.ts";
+import { denoFlags } from "../../support/subprocess.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 

@@ -24,7 +24,7 @@ import { read } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
 import { selfSigned } from "../../support/self_signed.ts";
 import { CliFixture, DATABASES } from "./fixture.ts";
-import { Child } from "./support.ts";
+import { Child } from "../../support/subprocess.ts";
 
 /** Runs a command in this process. */
 async function cli(line: string) {

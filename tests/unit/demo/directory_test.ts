@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { openDemoDirectory } from "../../../src/demo/directory.ts";
 import { systemClock } from "../../../src/util/clock.ts";
-import { filesIn, tempDirectory } from "../cli/support.ts";
+import { filesIn, tempDirectory } from "../../support/subprocess.ts";
 
 Deno.test("Symbolic links cannot redirect the demo's credentials", async () => {
   await using cwd = await tempDirectory();

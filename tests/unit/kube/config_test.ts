@@ -15,7 +15,7 @@ import {
 } from "../../../src/kube/config/load.ts";
 import { fileToken } from "../../../src/kube/config/credentials.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
-import { tempDirectory } from "../cli/support.ts";
+import { tempDirectory } from "../../support/subprocess.ts";
 
 const PEM = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 const KEY = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";

@@ -6,7 +6,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { eventually } from "../../support/eventually.ts";
 import { finalState, processes } from "../../support/jobs.ts";
-import { denoFlags } from "../cli/support.ts";
+import { denoFlags } from "../../support/subprocess.ts";
 
 /** Starts a child and an orphan, and writes its process group to the file `$GROUP`. */
 const TREE = `sleep 600 & (sleep 600 &); echo $$ > "$GROUP"; touch "$READY_FILE"; wait`;

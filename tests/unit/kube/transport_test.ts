@@ -8,7 +8,7 @@ import { Transport } from "../../../src/kube/transport/transport.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { loopbackConfig, resource, ScriptedClient, stall, status } from "./support.ts";
 import { serveRaw } from "../providers/raw_server.ts";
-import { tempDirectory } from "../cli/support.ts";
+import { tempDirectory } from "../../support/subprocess.ts";
 
 const key = { namespace: "default", name: "a" };
 const never = new AbortController().signal;

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { CALL, createRequest, failure } from "../../support/provider_calls.ts";
-import { cleanEnv, denoFlags } from "../cli/support.ts";
+import { cleanEnv, denoFlags } from "../../support/subprocess.ts";
 import { awsError, described, KEYS, ok, stubRds, type StubRequest } from "./aws_rds_stub.ts";
 
 const ROLE = "arn:aws:iam::123456789012:role/operator";

@@ -7,7 +7,7 @@ import { createProvider } from "../../../src/providers/index.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { CALL } from "../../support/provider_calls.ts";
-import { mapFlags } from "../cli/support.ts";
+import { mapFlags } from "../../support/subprocess.ts";
 
 const options = { clock: systemClock, random: seededRandom(1) };
 const { signal } = new AbortController();

@@ -9,7 +9,7 @@ import { silentLogger } from "../../../src/telemetry/log.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { CALL, classOf, createRequest, waitFor } from "../../support/provider_calls.ts";
-import { tempDirectory } from "../cli/support.ts";
+import { tempDirectory } from "../../support/subprocess.ts";
 import { liveByUid } from "../../support/cloud_queries.ts";
 import { fastCloud } from "../../e2e/support/operator.ts";
 

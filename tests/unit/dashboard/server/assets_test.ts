@@ -7,7 +7,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ASSETS_CSP } from "../../../../src/dashboard/server/assets.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { rawGet, serveView } from "../../../support/operator_server.ts";
-import { tempDirectory } from "../../cli/support.ts";
+import { tempDirectory } from "../../../support/subprocess.ts";
 
 const HASHED = "assets/page.0a1b2c3d4e5f.js";
 

@@ -4,7 +4,7 @@ import { KeyPairError, readKeyPair } from "../../../../src/dashboard/server/cert
 import { openListener } from "../../../../src/dashboard/server/listener.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { selfSigned, type TestPair } from "../../../support/self_signed.ts";
-import { tempDirectory } from "../../cli/support.ts";
+import { tempDirectory } from "../../../support/subprocess.ts";
 import { freePorts } from "../../../e2e/support/process.ts";
 
 const NOW = systemClock.now();

@@ -3,7 +3,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { throttled } from "../../../../src/dashboard/server/cpu_throttle.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { ManualClock, settle } from "../../../support/manual_clock.ts";
-import { readText } from "../../cli/support.ts";
+import { readText } from "../../../support/subprocess.ts";
 
 Deno.test("the CPU throttle pauses for as long as a run took, and waiting callers share the next run", async () => {
   const clock = new ManualClock({ monotonic: 0 });

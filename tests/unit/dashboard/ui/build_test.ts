@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { buildDashboard } from "../../../../tools/build_dashboard.ts";
-import { tempDirectory } from "../../cli/support.ts";
+import { tempDirectory } from "../../../support/subprocess.ts";
 
 /** Maximum compressed size of the dashboard, in bytes. */
 const LIMIT = 200_000;

@@ -1,8 +1,8 @@
 /** Runs `main.ts` in a subprocess with explicit Deno permissions. @module */
 import { fileURLToPath } from "node:url";
-import { eventually } from "../../support/eventually.ts";
+import { eventually } from "./eventually.ts";
 
-const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
+const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 /** `--quiet` keeps download messages out of stderr. */
 const RUN = ["run", "--quiet", "--no-prompt", "--no-check"];
 
