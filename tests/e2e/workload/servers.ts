@@ -117,7 +117,7 @@ export async function startMariadbServer(): Promise<Server> {
       );
       const users = await server.sql(
         `SELECT CONCAT('role ', user) AS name FROM (SELECT user FROM mysql.user UNION SELECT user FROM mysql.db) AS known
-         WHERE user NOT IN ('root', 'mariadb.sys', 'edb_operator')`,
+         WHERE user NOT IN ('root', 'mariadb.sys', 'edb_operator', 'everyone')`,
       );
       return [...rows, ...users].map(({ name }) => name!);
     },
