@@ -204,7 +204,7 @@ Deno.test("installing with Helm", async (t) => {
     await succeeds(kube.kubectlWith(INSTALL_YAML, "apply", "-f-"));
     assertMatch((await release("install", CHART)).stderr, /invalid ownership metadata/);
     await succeeds(release("install", CHART, "--take-ownership", "--force-conflicts"));
-  }, { ignore: !LONG });
+  });
   await step("the documented command deletes both CRDs", async () => {
     await admin.ok('patch edb orders --type=merge -p {"metadata":{"finalizers":null}}');
     await awaitCrdDeletion(kube, runDocumented("docs/tasks/administrator/install.md", "kubectl delete crd"));

@@ -74,7 +74,7 @@ Deno.test("an administrator hands a class to a second release", async (t) => {
       [...command.split(" "), CHART, "--take-ownership", `--set=${values}`],
       kube,
     );
-    assertMatch(stderr, /overlaps the release/, `${values}: ${stderr}`);
+    assertMatch(stderr, /This release overlaps/, `${values}: ${stderr}`);
     assertEquals(await state(), before);
   }
   const [third, separate] = ["install third -n=default", "operator.instance=third,namespaces={elsewhere}"];
