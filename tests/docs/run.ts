@@ -52,7 +52,9 @@ export async function runDocument(name: string, markdown: string, options: Shell
 
 /** Returns the shell command that adds a YAML fragment to the manifest in `file`. */
 export function editCommand(file: string, fragment: string): string {
-  const deno = `'${Deno.execPath()}' run -q -RWE --no-lock --config '${ROOT}deno.json'`;
+  // A guide can run with another HOME and without a network, so Deno needs the cache in ours.
+  const home = `HOME='${Deno.env.get("HOME")}'`;
+  const deno = `${home} '${Deno.execPath()}' run -q -RWE --no-lock --config '${ROOT}deno.json'`;
   const fields = fragment.replace(/^# In .*\n/, "");
   return `${deno} '${ROOT}tests/docs/edit_manifest.ts' ${file} <<'FRAGMENT'\n${fields}\nFRAGMENT\n`;
 }

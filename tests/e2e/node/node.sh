@@ -116,6 +116,7 @@ cmd_test() {
   # The node has no network, so everything is downloaded first.
   deno cache "${flags[@]:1}" -q "$here"/*.ts tools/release.ts
   deno cache --no-config -q src/plugin/libraries.ts
+  deno cache --no-lock -q tests/docs/edit_manifest.ts
   deno run "${flags[@]}" "$here/download.ts"
   if ! is_up; then
     trap cmd_down EXIT
