@@ -90,7 +90,7 @@ for (const format of LONG ? ["json", "text"] : ["json"]) {
       ...[...httpProvider(defaultCloud.url), `--cloud-token-file=${cluster.dir}/token`],
       ...["--poll-interval=10s", `--log-format=${format}`, "--log-level=debug"],
     ], { env: collector.env });
-    const started = await child.line((line) => line.includes("OperatorConnecting"));
+    const started = await child.line((line) => line.includes("OperatorStarted"));
     const url = /http:\/\/127\.0\.0\.1:\d+/.exec(started)![0];
     const outputs: Record<string, string> = {};
     const all = await paths();
