@@ -52,7 +52,7 @@ export async function runDocument(name: string, markdown: string, options: Shell
 
 /** Returns the shell command that adds a YAML fragment to the manifest in `file`. */
 export function editCommand(file: string, fragment: string): string {
-  // A guide can run with another HOME and without a network, so Deno needs the cache in ours.
+  // Deno caches packages under HOME. Some tests give the guide an empty HOME and no network, so restore the original.
   const home = `HOME='${Deno.env.get("HOME")}'`;
   const deno = `${home} '${Deno.execPath()}' run -q -RWE --no-lock --config '${ROOT}deno.json'`;
   const fields = fragment.replace(/^# In .*\n/, "");
