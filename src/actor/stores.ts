@@ -158,10 +158,12 @@ export class ActorStores implements Stores {
       const before = published.observed;
       published.watched(event, this.#isWanted(user, false), now);
       pending.watched(event, this.#isWanted(user, true), now);
+      if (before?.kind !== "ours" || published.observed?.kind !== "absent") continue;
+      // The watch also reports a deletion if the Secret has only lost its label, so read it again.
+      published.invalidate(now);
       // If a Secret could not be updated (for example, it was immutable) and has now been deleted, retry the
       // write without waiting for the backoff.
-      const gone = before?.kind === "ours" && published.observed?.kind === "absent";
-      if (gone && isRefusal(backoff.failures.writeSecret)) backoff.clear("writeSecret");
+      if (isRefusal(backoff.failures.writeSecret)) backoff.clear("writeSecret");
     }
   }
 

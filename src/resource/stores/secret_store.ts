@@ -87,6 +87,7 @@ export class SecretCache {
 
     // `unasked` means that the operator has deleted the Secret as unneeded. A late event must not bring it back.
     if (secret?.kind !== "ours" || known?.kind === "unasked") return;
+    if (secret.uid === this.#gone?.uid) this.#gone = undefined; // It had only lost its label.
     // Follow the Secret that is already tracked. A lagging watch can deliver an older version than a response did.
     const applies = known?.kind === "ours"
       ? known.name === secret.name &&

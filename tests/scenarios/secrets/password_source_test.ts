@@ -207,6 +207,22 @@ sourceTest(
   },
 );
 
+sourceTest("without a source, a connection Secret that loses its labels is repaired", async (rig, world) => {
+  const { store } = world.secrets;
+  const key = { namespace: "default", name: MAIN };
+  const { labels } = store.get(key).metadata;
+  put(world, undefined);
+  await world.run(MINUTE);
+  store.patch(key, [{ op: "remove", path: "/metadata/labels" }], "user");
+  await world.run(MINUTE);
+  assertEquals([conditions(world), store.get(key).metadata.labels], [
+    ["True/Available", UNAVAILABLE],
+    labels,
+  ]);
+  await publishes(rig, FIRST);
+  await assertQuiet(world, HOUR);
+});
+
 sourceTest(
   "a deleted connection Secret returns with the same password, and no Event denies that",
   async (rig, world) => {
