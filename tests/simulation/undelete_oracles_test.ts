@@ -45,12 +45,24 @@ const RECORDS = afterDeletion(
   { at: 25_000, do: "edit", name: "a", change: { paused: false } },
   { at: MINUTE, do: "restore", ms: 40_000, bump: 1_000 },
 );
+/** A restore brings back a resource that has not recorded its database yet, and cannot tell it from a clone. */
+const UNDECIDED: Plan = {
+  ...afterDeletion(
+    { at: 40_000, do: "duplicate", nth: 0 },
+    { at: MINUTE, do: "restore", ms: MINUTE - 10, bump: 1_000 },
+  ),
+  cloud: { ...EXPIRES.cloud, clientTokens: false },
+};
 
 const STORIES: readonly [what: string, plan: Plan, steps: string[]][] = [
   ["an expired database is purged", EXPIRES, ["lock", "purge"]],
   ["a manifest that is applied again undeletes its database", UNDELETES, ["lock", "undelete"]],
   ["a spec that does not fit blocks the purge", WAITS, ["lock", "blocked purge"]],
   ["a resource that records the database blocks the purge", RECORDS, ["lock", "blocked purge"]],
+  ["a resource that cannot tell its database from a clone blocks the purge", UNDECIDED, [
+    "lock",
+    "blocked purge",
+  ]],
   [
     "a resource that the watch has not delivered blocks the purge",
     afterDeletion({ at: 80_000, do: "silenceWatches" }, reapply({ engine: "mysql" }, 81_000)),
@@ -66,6 +78,10 @@ const STORIES: readonly [what: string, plan: Plan, steps: string[]][] = [
     afterDeletion({ at: MINUTE, do: "reapply", name: "a", spec: { ...SPEC, paused: true }, skips: "all" }),
     ["lock", "purge"],
   ],
+  ["a user selects the database instead of its clone after the window has ended", {
+    ...UNDECIDED,
+    actions: [...UNDECIDED.actions, { at: 2 * MINUTE, do: "repoint", name: "a", nth: 0 }],
+  }, ["lock", "blocked purge", "unlock by the owner"]],
   ["a long overdue purge is postponed", OVERDUE, ["lock", "postponement"]],
 ];
 
@@ -165,6 +181,12 @@ const VIOLATIONS: readonly [oracle: string, what: string, plan: Plan, planted: R
     "purge-unblocks",
     "a purge that a resource waits for",
     WAITS,
+    at(150_000, (w, id) => send(w, "purge", id)),
+  ],
+  [
+    "purge-unblocks",
+    "the purge of a database that its resource has yet to select",
+    UNDECIDED,
     at(150_000, (w, id) => send(w, "purge", id)),
   ],
   [

@@ -61,7 +61,8 @@ export class UndeleteOracle {
     for (const object of store.all()) {
       const oracle = records(object, record)
         ? "purge-recorded"
-        : waitsFor(this.world, object, record) && !this.#skips.has(object, target) && "purge-unblocks";
+        : (waitsFor(this.world, object, record) || isUndecided(object, record)) &&
+          !this.#skips.has(object, target) && "purge-unblocks";
       if (!oracle) continue;
       // A resource can appear between the state that the operator last listed and the purge.
       const { uid, name, namespace } = object.metadata;
@@ -123,7 +124,8 @@ export class UndeleteOracle {
       d.purgeAt !== undefined && d.purgeAt < clock.now() + AWAITED_MS && d.tags[TAG.retained] === undefined &&
       !mayStay(d.id) && !all.some((object) =>
         (this.world.sidelined.has(d.id) && mayNeedOld(object, d)) ||
-        records(object, d) || waitsFor(this.world, object, d) || foundLate(object, d)
+        records(object, d) || waitsFor(this.world, object, d) || isUndecided(object, d) ||
+        foundLate(object, d)
       )
     ).map(({ id }) => `${id} is not purged`);
   }
@@ -211,6 +213,14 @@ function waitsFor(world: Observed, object: ExternalDatabase, record: CloudRecord
   if (isReleased(object) || metadata.namespace !== record.tags[TAG.namespace]) return false;
   return spec.providerId === record.id ||
     status?.providerId === undefined && isExpected(object, record) || isRenamed(world, object, record);
+}
+
+/** Returns whether the database has the resource's own tags, and a user must still select it or one of its clones. */
+function isUndecided(object: ExternalDatabase, { id, tags }: CloudRecord): boolean {
+  const { metadata, status } = object;
+  if (isReleased(object) || status?.providerId !== undefined || tags[TAG.uid] !== metadata.uid) return false;
+  return status?.conditions?.some(({ reason, message }) => reason === "Conflict" && message.includes(id)) ??
+    false;
 }
 
 /** Returns whether a new resource would give the Secret name of its tenant's database to an empty one. */
