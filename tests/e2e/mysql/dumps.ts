@@ -2,11 +2,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { codeBlocks, readSection } from "../../docs/support.ts";
 import { ALTERNATE, MAIN, MIGRATOR, READER, WRITER } from "../../support/logins.ts";
-import { LONG } from "../../support/long.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import { type Credentials, logIn } from "../providers/rotation.ts";
 import { runDocumented } from "../providers/users.ts";
-import { connect, ENGINES, type MysqlServer, startMysql } from "../support/mysql.ts";
+import { connect, type MysqlServer, startMysql } from "../support/mysql.ts";
 import { runOrThrow } from "../support/process.ts";
 import { shared } from "./logins.ts";
 import { keepWriting, type MysqlFixture, onEachEngine, PASSWORD, providerOn } from "./support.ts";
@@ -147,4 +146,4 @@ onEachEngine("the documented backup of a server brings back its data, logins and
   });
   assertEquals((await restored.sql("SELECT * FROM v WHERE n = 0")).length, 1);
   assertEquals((await provider.get(deleted.id, CALL)).lock?.purgeAt, locked.lock!.purgeAt);
-}, LONG ? ENGINES : ["mariadb"]);
+});
