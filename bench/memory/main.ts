@@ -21,7 +21,10 @@ import { manifest } from "../../tests/e2e/support/operator.ts";
 import { eventually } from "../../tests/support/eventually.ts";
 
 const MAX_BYTES_PER_RESOURCE = 6_000;
-/** The records of deleted resources grow until there are 10,000, so a run with smaller rounds can miss this target. */
+/**
+ * The allowed heap growth per deleted resource, measured after round 2. The operator remembers the last 10,000 deleted
+ * resources. If COUNT is below 5,000, those caches are still filling, and the run can miss this target without a leak.
+ */
 const MAX_BYTES_PER_DELETION = 250;
 const ROUNDS = 5;
 const TIMEOUT_MS = 1_200_000;

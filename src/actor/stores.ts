@@ -159,7 +159,8 @@ export class ActorStores implements Stores {
       published.watched(event, this.#isWanted(user, false), now);
       pending.watched(event, this.#isWanted(user, true), now);
       if (before?.kind !== "ours" || published.observed?.kind !== "absent") continue;
-      // The watch also reports a deletion if the Secret has only lost its label, so read it again.
+      // The watch uses a label selector, so it also sends DELETED when someone removes the operator's label.
+      // Read the Secret again to find out whether it still exists.
       published.invalidate(now);
       // If a Secret could not be updated (for example, it was immutable) and has now been deleted, retry the
       // write without waiting for the backoff.

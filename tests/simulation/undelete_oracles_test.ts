@@ -45,7 +45,10 @@ const RECORDS = afterDeletion(
   { at: 25_000, do: "edit", name: "a", change: { paused: false } },
   { at: MINUTE, do: "restore", ms: 40_000, bump: 1_000 },
 );
-/** A restore brings back a resource that has not recorded its database yet, and cannot tell it from a clone. */
+/**
+ * Someone clones the locked database, including its tags. Then etcd is restored to a time before the resource had
+ * `status.providerId`. Without idempotency tokens, the operator cannot tell which database is the original.
+ */
 const UNDECIDED: Plan = {
   ...afterDeletion(
     { at: 40_000, do: "duplicate", nth: 0 },

@@ -87,7 +87,8 @@ export class SecretCache {
 
     // `unasked` means that the operator has deleted the Secret as unneeded. A late event must not bring it back.
     if (secret?.kind !== "ours" || known?.kind === "unasked") return;
-    if (secret.uid === this.#gone?.uid) this.#gone = undefined; // It had only lost its label.
+    // If a UID returns after a DELETED event, the Secret had only stopped matching the watch's label selector.
+    if (secret.uid === this.#gone?.uid) this.#gone = undefined;
     // Follow the Secret that is already tracked. A lagging watch can deliver an older version than a response did.
     const applies = known?.kind === "ours"
       ? known.name === secret.name &&

@@ -215,7 +215,10 @@ function waitsFor(world: Observed, object: ExternalDatabase, record: CloudRecord
     status?.providerId === undefined && isExpected(object, record) || isRenamed(world, object, record);
 }
 
-/** Returns whether the database has the resource's own tags, and a user must still select it or one of its clones. */
+/**
+ * Returns whether the resource reports a Conflict because several databases, including this one, are tagged with its
+ * UID. Any of them may hold its data, so none may be purged until a user chooses one in `spec.providerId`.
+ */
 function isUndecided(object: ExternalDatabase, { id, tags }: CloudRecord): boolean {
   const { metadata, status } = object;
   if (isReleased(object) || status?.providerId !== undefined || tags[TAG.uid] !== metadata.uid) return false;
