@@ -79,16 +79,23 @@ export class FaultProxy<R = never> {
   /** Awaited before each request is forwarded. */
   pause: ((request: R) => Promise<void>) | undefined;
 
-  readonly #listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  readonly port = this.#listener.addr.port;
-  readonly url = `http://127.0.0.1:${this.port}`;
+  readonly port: number;
+  readonly url: string;
+  readonly #listener: Deno.TcpListener;
   readonly #connections = new Set<Connection>();
-  readonly #accepting = this.#accept();
+  readonly #accepting: Promise<void>;
 
+  /** Without a `port`, it listens on a free one. */
   constructor(
     public target: number,
     private readonly protocol: Protocol<R> = ({ length }) => length === 0 ? undefined : { length },
-  ) {}
+    port = 0,
+  ) {
+    this.#listener = Deno.listen({ hostname: "127.0.0.1", port });
+    this.port = this.#listener.addr.port;
+    this.url = `http://127.0.0.1:${this.port}`;
+    this.#accepting = this.#accept();
+  }
 
   /** The number of open connections. */
   get open(): number {
