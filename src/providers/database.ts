@@ -63,6 +63,8 @@ export interface TransferRecord {
     readonly request: string;
     readonly outcome: TransferOutcome;
     readonly attempt: number;
+    /** What its commit could not check, in complete sentences. */
+    readonly notice?: string | undefined;
   } | undefined;
   /** Set while a staging database may exist. */
   readonly hasStaging?: true | undefined;

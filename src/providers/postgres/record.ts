@@ -79,6 +79,8 @@ export const recordSchema = z.looseObject({
       request: z.string(),
       outcome: z.enum(["open", "committed", "aborted"]),
       attempt: z.int().min(0),
+      /** What the commit could not check. It is saved with the swap, because a repeated commit does nothing. */
+      notice: z.string().optional(),
     }),
     /** It has an `instance` once it can be filled. It gets the source's `settings` only if the live ones are gone. */
     staging: z.looseObject({

@@ -245,6 +245,23 @@ for (const major of [15, 18] as const) {
   });
 }
 
+withLive("a restore that an earlier staging database blocks makes no further one", async (db, server) => {
+  const copy = await db.copy();
+  const request = await db.stage(copy);
+  {
+    await using _superuser = await hold(server, { database: request.staging });
+    await failure(db.end(request));
+    // Like a trial's database, it is then no longer in the record.
+    const next = await db.accept(copy);
+    const before = await leftovers(server);
+    for (let n = 0; n < 2; n++) assertEquals(await classOf(db.check(copy)), "busy");
+    assertEquals(await leftovers(server), before);
+    await failure(db.end(next));
+  }
+  await db.check(copy);
+  await db.restore(copy);
+});
+
 withLive("a late or repeated step of a restore changes nothing", async (db, server, { transfers }) => {
   const copy = await db.copy();
   const old = await db.stage(copy);

@@ -7,12 +7,15 @@
  *
  * @module
  */
+import type { Access } from "../../../api/users.ts";
+import { messageOf } from "../../../util/text.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf, lacksDefaultPrivileges } from "../catalog/rows.ts";
 import { ignoreTenantError } from "../errors.ts";
 import type { Session } from "../session.ts";
 import { asRole, literal } from "../statements.ts";
 import { hasGrants, revokeLater, RIGHTS } from "../users/privileges.ts";
+import { ownRoles } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
 
 /**
@@ -34,38 +37,59 @@ UNION ALL SELECT 2, format('GRANT %s (%I) ON %s TO %s', privilege, attname, name
   WHERE (grantee, privilege_type) = (role, privilege)
 ORDER BY step`;
 
-/** Returns SQL that repeats the live database's restrictions on those objects that the incoming one has too. */
-export async function carryRestrictions(
-  session: Session,
-  live: CatalogEntry,
-  roles: readonly string[],
-): Promise<string[]> {
+/** What the swap must revoke in the incoming database. */
+export interface Restrictions {
+  /** SQL that repeats the live database's restrictions on those objects that the incoming one has too. */
+  readonly statements: readonly string[];
+  /** Set if the live database could not be read. It says whose rights to check. */
+  readonly notice?: string;
+}
+
+/** Reads the live database's restrictions. A damaged database is a reason to restore, so it causes only a notice. */
+export async function readRestrictions(session: Session, live: CatalogEntry): Promise<Restrictions> {
+  const roles = (await ownRoles(session, live.key)).map(({ name }) => name);
   const levels = (["ReadWrite", "ReadOnly"] as const).filter((access) =>
     roles.includes(groupOf(live, access))
   );
-  if (!live.exists || levels.length === 0) return [];
+  if (!live.exists || levels.length === 0) return { statements: [] };
 
   const statements: string[] = [];
-  await visit(session, live, async (inner) => {
-    for (const access of levels) {
-      const group = groupOf(live, access);
-      // A group has no grants at all if the database was created again. The owner did not choose that restriction.
-      if (!await hasGrants(inner, group)) continue;
-      const rows = await inner.query<{ statement: string }>(RESTRICTIONS, [group, RIGHTS[access]]);
-      for (const { statement } of rows) statements.push(statement);
-      // The users have lost their rights, as after DROP OWNED, and the statements above repeat that loss. The operator
-      // warns of it while the default privileges are missing, so the older data must not bring them back.
-      if (rows.length > 0 && lacksDefaultPrivileges(live.row, group)) {
-        statements.push(...revokeLater(live.owner, group));
+  try {
+    await visit(session, live, async (inner) => {
+      for (const access of levels) {
+        for (const statement of await restrictionsOf(inner, live, access)) statements.push(statement);
       }
-    }
-  }).catch(ignoreTenantError); // A damaged database is a reason to restore.
+    });
+    return { statements: [whereverPossible(live.owner, statements)] };
+  } catch (error) {
+    ignoreTenantError(error);
+    const groups = levels.map((access) => `the ${access} users (role ${groupOf(live, access)})`).join(
+      " and of ",
+    );
+    const notice =
+      `Check the rights of ${groups}, and repeat any REVOKE. They may have got back what the owner had ` +
+      `revoked, because the operator could not read that from the replaced data. ${messageOf(error)}`;
+    return { statements: [whereverPossible(live.owner, statements)], notice };
+  }
+}
 
-  // The incoming database may lack an object or its schema, so each statement may fail on its own.
+async function restrictionsOf(inner: Session, live: CatalogEntry, access: Access): Promise<string[]> {
+  const group = groupOf(live, access);
+  // A group has no grants at all if the database was created again. The owner did not choose that restriction.
+  if (!await hasGrants(inner, group)) return [];
+  const rows = await inner.query<{ statement: string }>(RESTRICTIONS, [group, RIGHTS[access]]);
+  // The users have lost their rights, as after DROP OWNED, and the rows repeat that loss. The operator warns of it
+  // while the default privileges are missing, so the older data must not bring them back.
+  const hasLostRights = rows.length > 0 && lacksDefaultPrivileges(live.row, group);
+  return [...rows.map(({ statement }) => statement), ...hasLostRights ? revokeLater(live.owner, group) : []];
+}
+
+/** The incoming database may lack an object or its schema, so each statement may fail on its own. */
+function whereverPossible(owner: string, statements: readonly string[]): string {
   const literals = statements.map(literal);
   const body = `DECLARE statement text; BEGIN FOREACH statement IN ARRAY ARRAY[${literals}]::text[] LOOP
     BEGIN EXECUTE statement;
     EXCEPTION WHEN syntax_error_or_access_rule_violation OR invalid_schema_name OR invalid_grant_operation THEN NULL; END;
   END LOOP; END`;
-  return [asRole(live.owner, `DO ${literal(body)}`)];
+  return asRole(owner, `DO ${literal(body)}`);
 }

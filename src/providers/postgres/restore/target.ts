@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { messageOf } from "../../../util/text.ts";
 import type { Source, Target, TemporaryLogin, TransferOutcome, TransferRef } from "../../provider.ts";
 import { newSiblingName, siblingsOf } from "../catalog/siblings.ts";
 import { type Description, settingsFor } from "../dump/description.ts";
@@ -38,6 +39,7 @@ import { admit, FILLER } from "../transfer/temporary_login.ts";
 import { regainRoles } from "../users/altered_users.ts";
 import { copyLoginName, requireConfinedIfNew } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
+import { readRestrictions } from "./restrictions.ts";
 import { settingNotices } from "./settings.ts";
 import { dropSibling, withRequestEnded } from "../lifecycle/siblings.ts";
 import { swap } from "./swap.ts";
@@ -45,6 +47,14 @@ import { swap } from "./swap.ts";
 const WAS_DROPPED =
   "The database was dropped with its settings and its CONNECT grants. Its users get their access " +
   "back, and other roles need their grants again.";
+
+const LOSSES_UNCHECKED =
+  "The live database cannot be read, so the operator has not checked what the restore loses, or whether views and " +
+  "routines of other roles can reveal hidden rows afterward.";
+
+const TYPES_UNCHECKED =
+  "The live database cannot be read, so the operator has not checked whether its types change. If they do, some " +
+  "drivers need a restart.";
 
 /** The source of an undo. Replaced data is not read, so its target checks it. */
 export const REPLACED_DATA: Source<undefined> = {
@@ -72,10 +82,12 @@ export function undoTarget(steps: Steps, transfer: TransferRef): Target<undefine
       const { name } = requireReplaced(live, transfer.source.replaced ?? "");
       const notices = live.exists ? await settingNotices(step.session, live, name) : [WAS_DROPPED];
       const warnings = await checkSessions(step.session, live);
+      const { found: types = [], error } = await listInLive(step, live, readOwnTypes);
+      const unread = error === undefined ? [] : [`${TYPES_UNCHECKED} ${error}`];
       return {
         generation: generationOf(live.record),
-        notices: [...notices, ...warnings],
-        ...changed(await listInLive(step, live, readOwnTypes)),
+        notices: [...unread, ...notices, ...warnings],
+        ...changed(types),
       };
     });
   return { ...swapping(steps, transfer), check, prepare: (source, _, options) => check(source, options) };
@@ -91,24 +103,43 @@ function swapping({ read, change }: Steps, transfer: TransferRef): Omit<Target, 
         const { row } = await step.readRecord();
         return await sizeOf(step, siblingsOf(row, "staging").map(({ name }) => name));
       }),
-    commit: (windowSeconds, options) =>
-      change(id, options, async (step) => {
-        const live = await readLive(step, transfer);
-        if (outcomeOf(live.record, transfer) === "committed") return;
-        // A commit that arrives after the request was canceled must not replace the data.
-        requireOpen(live, transfer);
-        await requireSwappable(step.session, live);
-        // A database whose DROP was interrupted still has the name that the incoming database needs. With another
-        // standing than `ours`, the database of that name may be someone else's.
-        if (live.row.limit === HALF_DROPPED && live.standing === "ours") {
-          await dropSibling(step.session, live, { name: live.name, limit: HALF_DROPPED });
-        }
-        await swap(step.session, live, transfer, windowSeconds);
-      }),
+    commit: (windowSeconds, options) => commit((work) => change(id, options, work), transfer, windowSeconds),
     abort: (mayRetry, options) => change(id, options, (step) => abort(step, transfer, mayRetry)),
     finish: () => Promise.resolve(),
     discard: (options) => change(id, options, discardStaging),
   };
+}
+
+/**
+ * Reads what the owner has revoked, and swaps the databases. Each step has its own timeout, so a live database that
+ * hangs in both reads leaves the swap enough time.
+ */
+async function commit(
+  change: <T>(work: (step: Step) => Promise<T>) => Promise<T>,
+  transfer: TransferRef,
+  windowSeconds: number | undefined,
+): Promise<void> {
+  const unlessCommitted = <T>(work: (session: Session, live: Recorded) => Promise<T>) =>
+    change(async (step) => {
+      const live = await readLive(step, transfer);
+      if (outcomeOf(live.record, transfer) === "committed") return undefined;
+      // A commit that arrives after the request was canceled must not replace the data.
+      requireOpen(live, transfer);
+      await requireSwappable(step.session, live);
+      return await work(step.session, live);
+    });
+
+  const first = await unlessCommitted(readRestrictions);
+  const restrictions = first?.notice === undefined ? first : await unlessCommitted(readRestrictions);
+  if (restrictions === undefined) return;
+  await unlessCommitted(async (session, live) => {
+    // A database whose DROP was interrupted still has the name that the incoming database needs. With another
+    // standing than `ours`, the database of that name may be someone else's.
+    if (live.row.limit === HALF_DROPPED && live.standing === "ours") {
+      await dropSibling(session, live, { name: live.name, limit: HALF_DROPPED });
+    }
+    await swap(session, live, transfer, windowSeconds, restrictions);
+  });
 }
 
 /** Reads the live database. One whose DROP was interrupted has no data left, and counts as dropped. */
@@ -132,34 +163,32 @@ async function losses(
 ): Promise<string[]> {
   if (!live.exists) return [WAS_DROPPED];
   const { session } = step;
+  const others = [...lastPlaceNotices(live), ...await settingNotices(session, live)];
   // The source can have these objects without saying so, if an earlier load has already changed their owners.
-  const limited = await listInLive(step, live, readLimitedObjects);
+  const { found: limited, error } = await listInLive(step, live, readLimitedObjects);
+  // If the database hangs, a second visit would use up the call's time, and the restore could never begin.
+  if (limited === undefined) return [`${LOSSES_UNCHECKED} ${error}`, ...others];
   requireSameOwners(limited, transfer, "live database");
   const unlisted = limited.filter(({ name }) => !source.limitedObjects.some((each) => each.name === name));
-  return [
-    ...ownerChangeNotices(unlisted),
-    ...await lossNotices(session, live, source),
-    ...lastPlaceNotices(live),
-    ...await settingNotices(session, live),
-  ];
+  return [...ownerChangeNotices(unlisted), ...await lossNotices(session, live, source), ...others];
 }
 
 function changed(types: readonly string[]): { changedTypes?: readonly string[] } {
   return types.length === 0 ? {} : { changedTypes: types };
 }
 
-/** Returns what `list` finds in the live database, or nothing if that is missing or unreadable. */
+/** Returns what `list` finds in the live database, or the `error` that keeps it from being read. */
 async function listInLive<T>(
   { session }: Step,
   live: Recorded,
   list: (inner: Session) => Promise<T[]>,
-): Promise<T[]> {
-  if (!live.exists) return [];
+): Promise<{ found?: T[]; error?: string }> {
+  if (!live.exists) return { found: [] };
   try {
-    return await visit(session, live, list);
+    return { found: await visit(session, live, list) };
   } catch (error) {
     ignoreTenantError(error); // A damaged database is a reason to restore or to undo.
-    return [];
+    return { error: messageOf(error) };
   }
 }
 
@@ -181,11 +210,14 @@ export async function tryStaging(
   live: Recorded,
   source: Description,
 ): Promise<readonly string[]> {
+  // Keep the staging database that the record names, because an open request may be filling it.
+  const kept = live.record.transfers?.staging?.name;
+  // If a session keeps an earlier one from being dropped, each try would otherwise leave one more.
+  await dropStaging(step.session, live, kept);
   try {
     return (await makeStaging(step, live, newSiblingName(live.row, "staging"), source)).notices;
   } finally {
-    // Keep the staging database that the record names, because an open request may be filling it.
-    await dropStaging(step.session, await step.readRecord(), live.record.transfers?.staging?.name);
+    await dropStaging(step.session, await step.readRecord(), kept);
   }
 }
 
