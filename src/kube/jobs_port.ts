@@ -77,8 +77,11 @@ export interface JobRequest {
   readonly deadlineSeconds: number;
 }
 
-/** See {@linkcode EXIT_GAVE_WAY}, {@linkcode EXIT_BAD_DATA} and {@linkcode EXIT_DISK_FULL}. */
-export type JobFailure = "gaveWay" | "badData" | "diskFull";
+/**
+ * See {@linkcode EXIT_GAVE_WAY}, {@linkcode EXIT_BAD_DATA} and {@linkcode EXIT_DISK_FULL}. `disrupted` means that the
+ * pod was deleted, preempted or shut down with its node, and shows no failure of its own.
+ */
+export type JobFailure = "gaveWay" | "badData" | "diskFull" | "disrupted";
 
 /** The progress of a Job. */
 export interface JobState {
@@ -89,9 +92,9 @@ export interface JobState {
   readonly phase: "Pending" | "Running" | "Succeeded" | "Failed";
   /** Why the Job is pending or has failed, or the `RESULT_FILE` of one that succeeded. Untrusted text. */
   readonly message?: string | undefined;
-  /** Set if something keeps a pending Job from starting, such as a quota, a lack of nodes or a missing image. */
+  /** Set if something keeps a pending Job from starting, such as a quota or a missing image. */
   readonly isBlocked?: boolean | undefined;
-  /** Set if the exit code of a failed Job names the cause. */
+  /** Set if the cause of a Job's failure decides what happens next. */
   readonly failure?: JobFailure | undefined;
   /** The `RESULT_FILE` of the streamer of a Job that succeeded. */
   readonly streamerResult?: string | undefined;

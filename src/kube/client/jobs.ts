@@ -16,9 +16,10 @@ import {
   type V1Secret,
 } from "@kubernetes/client-node";
 import { MANAGED_BY, OPERATOR_NAME } from "../../api/constants.ts";
-import { describeExit, LOGGING_IN } from "../job_messages.ts";
-import { outcomeOf, successOf } from "../job_outcome.ts";
+import { describeExit, LOGGING_IN, signalOf } from "../job_messages.ts";
+import { type Exits, outcomeOf, successOf } from "../job_outcome.ts";
 import {
+  EXIT_PEER_FAILED,
   FINISHED_JOB_SECONDS,
   type JobRequest,
   type Jobs,
@@ -46,6 +47,10 @@ const PROGRAM = "transfer";
 const STREAMER = "streamer";
 /** The reasons for which a healthy container waits. */
 const STARTING_REASONS = ["ContainerCreating", "PodInitializing"];
+/** The reasons of a pod that the kubelet has ended for its node's shutdown, or to make room for a critical pod. */
+const DISRUPTION_REASONS = ["Terminated", "NodeShutdown", "Preempting"];
+/** The reasons of a container whose end nobody saw, as after a reboot. Its exit code is made up. */
+const UNSEEN_END_REASONS = ["Unknown", "ContainerStatusUnknown"];
 const RESOURCES = { requests: { cpu: "100m", memory: "128Mi" }, limits: { memory: "1Gi" } };
 
 /** Creates a client for the Jobs in `namespace`. */
@@ -244,9 +249,8 @@ function stateOf({ spec, status: job = {} }: V1Job, pod: V1Pod | undefined): Job
   const hasStreamer = spec?.template.spec?.containers.some(({ name }) => name === STREAMER);
   const names = hasStreamer ? [PROGRAM, STREAMER] : [PROGRAM];
   const exits = names.map((name) => containerOf(pod, name)?.state?.terminated);
-  const outcome = outcomeOf(exits, describeTermination);
-  if (outcome?.phase === "Succeeded" || job.succeeded) return successOf(exits);
-  const failure = failureOf(job, pod, outcome);
+  if (outcomeOf(exits)?.phase === "Succeeded" || job.succeeded) return successOf(exits);
+  const failure = failureOf(job, pod, exits);
   if (failure !== undefined) return { phase: "Failed", ...failure };
   return pod && progressOf(pod);
 }
@@ -255,7 +259,11 @@ function progressOf(pod: V1Pod): JobState {
   const blocker = blockerOf(pod);
   if (blocker !== undefined) return blocked(blocker);
   const { state: { running, terminated, waiting } = {}, started } = containerOf(pod, PROGRAM) ?? {};
-  const step = describe(waiting ?? containerOf(pod, STREAMER)?.state?.waiting);
+  // A pod without a node is not blocked, because that is what makes an autoscaler add a node.
+  const unscheduled = pod.status?.conditions?.find(({ type, status }) =>
+    type === "PodScheduled" && status === "False"
+  );
+  const step = describe(unscheduled ?? waiting ?? containerOf(pod, STREAMER)?.state?.waiting);
   if (step !== undefined) return { phase: "Pending", message: step };
   if (started || terminated) return { phase: "Running" };
   return { phase: "Pending", message: running ? LOGGING_IN : "No node has started the pod yet" };
@@ -266,12 +274,9 @@ function blocked(message: string): JobState {
 }
 
 function blockerOf({ status }: V1Pod): string | undefined {
-  const unscheduled = status?.conditions?.find(({ type, status }) =>
-    type === "PodScheduled" && status === "False"
-  );
   const stuck = status?.containerStatuses?.map(({ state }) => state?.waiting)
     .find((waiting) => waiting?.reason && !STARTING_REASONS.includes(waiting.reason));
-  return describe(unscheduled ?? stuck);
+  return describe(stuck);
 }
 
 function containerOf(pod: V1Pod | undefined, container: string): V1ContainerStatus | undefined {
@@ -282,7 +287,7 @@ function containerOf(pod: V1Pod | undefined, container: string): V1ContainerStat
 function failureOf(
   job: V1JobStatus,
   pod: V1Pod | undefined,
-  outcome: JobState | undefined,
+  exits: Exits<V1ContainerStateTerminated>,
 ): Omit<JobState, "phase"> | undefined {
   const status = pod?.status ?? {};
   const failure = job.conditions?.find(({ type, status }) =>
@@ -290,11 +295,48 @@ function failureOf(
   );
   // If Kubernetes stopped the program, its reason explains more than the program's last words.
   if (failure?.reason === "DeadlineExceeded") return { message: describe(failure) };
+  const disruption = disruptionOf(job, pod, exits);
+  if (disruption !== undefined) {
+    // A program that has failed by itself, for example on a full disk, would fail in another pod too.
+    const own = exits.filter(isOwnFailure);
+    return own.length > 0
+      ? outcomeOf(own, describeTermination)
+      : { message: disruption, failure: "disrupted" };
+  }
   if (status.phase === "Failed" && status.reason) return { message: describe(status) };
-  const hadPod = job.active || job.failed || job.terminating;
-  if (pod ? pod.metadata?.deletionTimestamp : hadPod) return { message: "The pod was deleted" };
+  const outcome = outcomeOf(exits, describeTermination);
   if (outcome !== undefined) return outcome;
   return failure || status.phase === "Failed" ? { message: describe(failure) } : undefined;
+}
+
+/** Returns how the cluster has taken the pod away, if it has. */
+function disruptionOf(
+  job: V1JobStatus,
+  pod: V1Pod | undefined,
+  exits: Exits<V1ContainerStateTerminated>,
+): string | undefined {
+  const deleted = "The pod was deleted, for example by an autoscaler or a node drain";
+  if (pod === undefined) return job.active || job.failed || job.terminating ? deleted : undefined;
+  const { metadata, status = {} } = pod;
+  const target = status.conditions?.find(({ type, status }) =>
+    type === "DisruptionTarget" && status === "True"
+  );
+  if (status.phase === "Failed" && status.reason) {
+    // Without the condition, `Evicted` means that the pod has exceeded a limit of its own.
+    return target || DISRUPTION_REASONS.includes(status.reason) ? describe(status) : undefined;
+  }
+  if (metadata?.deletionTimestamp || (target && status.phase === "Failed")) {
+    return describe(target) ?? deleted;
+  }
+  const isLost = exits.some((exit) => UNSEEN_END_REASONS.includes(exit?.reason ?? ""));
+  return isLost ? "The pod's node has lost its containers, for example in a reboot" : undefined;
+}
+
+/** A disruption ends a program with a signal, and the Job's other program then fails because of that. */
+function isOwnFailure(exit: V1ContainerStateTerminated | undefined): boolean {
+  if (exit === undefined || UNSEEN_END_REASONS.includes(exit.reason ?? "")) return false;
+  if (exit.reason === "OOMKilled") return true;
+  return ![0, EXIT_PEER_FAILED].includes(exit.exitCode) && signalOf(exit.exitCode) === undefined;
 }
 
 function describeTermination({ reason = "Error", exitCode, message }: V1ContainerStateTerminated): string {

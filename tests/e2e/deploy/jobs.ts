@@ -43,13 +43,14 @@ type Phase = JobState["phase"] | "Blocked";
 
 /** The status of a pod, the phase that it means, and the part of the status that the message must pass on. */
 const PODS: [status: Manifest, phase: Phase, cause?: string][] = [
-  [{ conditions: [{ type: "PodScheduled", status: "False", message: "0/3 nodes" }] }, "Blocked", "0/3 nodes"],
+  [{ conditions: [{ type: "PodScheduled", status: "False", message: "0/3 nodes" }] }, "Pending", "0/3 nodes"],
   [container({ waiting: { reason: "ErrImagePull", message: "no such tag" } }), "Blocked", "no such tag"],
   [container({ waiting: { reason: "ContainerCreating" } }), "Pending"],
   [container({ running: {} }), "Pending", "logging in"],
   [container({ running: {} }, true), "Running"],
   [container({ terminated: { exitCode: 0 } }), "Succeeded"],
   [container({ terminated: { exitCode: 1, message: "disk full\n" } }), "Failed", "disk full (exit code 1)"],
+  [container({ terminated: { exitCode: 255, message: "exec format error" } }), "Failed", "exec format error"],
   [container({ terminated: { exitCode: 137, reason: "OOMKilled", message: "1.5" } }), "Failed", "OOMKilled"],
   [
     container({ terminated: { exitCode: 1, reason: "OOMKilled", message: "pg_dump" } }),
@@ -88,6 +89,37 @@ const PAIRS: [program: Manifest, streamer: Manifest, expected: JobState][] = [
   [exited(65, "cut"), exited(1, "outage"), { phase: "Failed", message: "outage" }],
   [exited(69, "ended"), exited(75, "peer"), { phase: "Failed", failure: "gaveWay" }],
 ];
+
+const KILLED = exited(137, "");
+const disruption = (reason: string) => ({
+  conditions: [{ type: "DisruptionTarget", status: "True", reason }],
+});
+const ended = (reason: string) => ({ phase: "Failed", reason });
+const BY_KUBELET = disruption("TerminationByKubelet");
+
+/** What becomes of a pod, the states of its program and its streamer, and the Job's `failure`. */
+const DISRUPTIONS: Record<
+  string,
+  [pod: Manifest | "deleted", program: Manifest, streamer: Manifest, failure: JobState["failure"]]
+> = {
+  "deleted": ["deleted", RUNNING, RUNNING, "disrupted"],
+  "deleted, and stopped": ["deleted", exited(75, "peer"), exited(143, ""), "disrupted"],
+  "preempted": [{ phase: "Failed", ...disruption("PreemptionByScheduler") }, KILLED, KILLED, "disrupted"],
+  "preempted by the kubelet": [ended("Preempting"), KILLED, KILLED, "disrupted"],
+  "shut down with its node": [ended("Terminated"), KILLED, KILLED, "disrupted"],
+  "evicted from a full node": [{ ...ended("Evicted"), ...BY_KUBELET }, KILLED, KILLED, "disrupted"],
+  "lost in a reboot": [{}, { terminated: { exitCode: 255, reason: "Unknown" } }, KILLED, "disrupted"],
+  "evicted for its own limit": [ended("Evicted"), KILLED, KILLED, undefined],
+  "deleted with a full disk": ["deleted", exited(74, "full"), KILLED, "diskFull"],
+  "shut down with bad data": [ended("Terminated"), exited(65, "syntax"), exited(75, "peer"), "badData"],
+  "deleted after an error": ["deleted", exited(1, "denied"), exited(75, "peer"), undefined],
+  "deleted at its memory limit": [
+    "deleted",
+    KILLED,
+    { terminated: { exitCode: 137, reason: "OOMKilled" } },
+    undefined,
+  ],
+};
 
 /** Adds the steps to a test in whose cluster the chart is installed and its admission policies are active. */
 export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<void> {
@@ -277,6 +309,28 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
     }
   });
 
+  await t.step(
+    "a pod that the cluster ends is a disruption, unless it shows a failure of its own",
+    async () => {
+      for (
+        const [index, [what, [fate, program, streamer, failure]]] of Object.entries(DISRUPTIONS).entries()
+      ) {
+        const name = `disrupted-${index}`;
+        await streaming.start({ ...request(name), streamerEnv }, options);
+        const { metadata, spec } = await podFor(name);
+        // Without a kubelet, a deleted pod stays only if it has a node.
+        await post(kube, `${CORE}/pods`, { metadata, spec: { ...spec, nodeName: "node" } });
+        const [first] = container(program).containerStatuses;
+        const containerStatuses = [first, { ...first, name: "streamer", state: streamer }];
+        await setStatus(`${CORE}/pods/${name}`, { containerStatuses, ...(fate !== "deleted" && fate) });
+        if (fate === "deleted") await send(`${CORE}/pods/${name}`, { method: "DELETE" });
+        const state = await jobs.get(name, options);
+        assertEquals([state?.phase, state?.failure], ["Failed", failure], what);
+        await send(`${CORE}/pods/${name}?gracePeriodSeconds=0`, { method: "DELETE" });
+      }
+    },
+  );
+
   await t.step("a Job without a pod is pending until it has had one, or its time is up", async () => {
     await jobs.start(request("refused"), options);
     await assertState("refused", "Pending");
@@ -296,7 +350,7 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
     await setStatus(`${JOBS}/lost`, { active: 1 });
     await assertState("lost", "Pending");
     await send(`${CORE}/pods/lost`, { method: "DELETE" });
-    await assertState("lost", "Failed");
+    assertEquals((await jobs.get("lost", options))?.failure, "disrupted");
   });
 
   await t.step("deleting a Job removes its pod and its Secret, and can be repeated", async () => {

@@ -8,6 +8,8 @@ import { replacedDatabasesIn, replacedIn } from "../../support/points.ts";
 import { client } from "../deploy/support.ts";
 import { ROOT, succeeds } from "../support/helm.ts";
 import type { Kube } from "../support/kube.ts";
+import { JOB_NAMESPACE } from "../support/installed.ts";
+import { GATE } from "../support/local_jobs.ts";
 import { Namespace } from "../support/namespace.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
@@ -125,6 +127,24 @@ export async function restores(t: Deno.TestContext, kube: Kube, bin: string): Pr
       assertEquals(replacedIn((await namespace.ready("orders")).status)!.length, 2);
     },
   );
+
+  await step("a restore whose pod is evicted gets another attempt", async () => {
+    await query(GATE, "orders-before-connection");
+    await psql(kube, adminUri(17), "CREATE ROLE hold");
+    const restoring = edb(`${RESTORE} --yes`);
+    await namespace.waitFor("orders", ({ status }) => status?.transfer?.phase === "Filling");
+    const name = await admin.ok(`get pods -n ${JOB_NAMESPACE} -o jsonpath={.items[0].metadata.name}`);
+    await admin.ok(`create --raw /api/v1/namespaces/${JOB_NAMESPACE}/pods/${name}/eviction -f -`, {
+      apiVersion: "policy/v1",
+      kind: "Eviction",
+      metadata: { name },
+    });
+    await namespace.waitFor("orders", ({ status }) => status?.transfer?.phase === "Queued");
+    await psql(kube, adminUri(17), "DROP ROLE hold");
+    const { code, stderr } = await restoring;
+    assertEquals([code, await query("TABLE gated")], [0, "1"], stderr);
+    assertMatch(stderr, /Evict/);
+  });
 
   await step("a copy that is applied again from a backup has its own data and time", async () => {
     const saved = await namespace.ready("orders-before");
