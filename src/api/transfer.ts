@@ -185,3 +185,9 @@ export function isOpen(
 export function isCommitted(transfer: OpenTransfer): boolean {
   return transfer.phase === "Finishing" || (transfer.phase === "CleaningUp" && transfer.next === "Complete");
 }
+
+/** Returns why a queued transfer needs another attempt, unless it waits for its first. */
+export function retryNotice({ failures, message }: AcceptedTransfer): string | undefined {
+  if (failures === 0 || message === undefined) return undefined;
+  return `Attempt ${failures} failed, and the operator tries again. The cause: ${message}`;
+}

@@ -5,7 +5,7 @@
  */
 import { formatQuantity } from "../../api/quantity.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { isCommitted, isOpen, type OpenTransfer } from "../../api/transfer.ts";
+import { isCommitted, isOpen, type OpenTransfer, retryNotice } from "../../api/transfer.ts";
 import { currentCondition } from "../cluster/resource.ts";
 import { outageOf } from "../cluster/transfer_status.ts";
 import type { Step } from "../terminal/step.ts";
@@ -20,7 +20,7 @@ export function progressOf(database: ExternalDatabase): Step {
   if (!isOpen(transfer)) return { phase: "Starting", detail };
   switch (transfer.phase) {
     case "Queued":
-      return { phase: "Queued", isBrief: true, detail: blockerOf(database) };
+      return { phase: "Queued", isBrief: true, detail: retryNotice(transfer) ?? blockerOf(database) };
     case "Preparing":
     case "Starting":
     case "Stopping":

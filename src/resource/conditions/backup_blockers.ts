@@ -8,7 +8,7 @@ import type { BackupFacts } from "../queries/backups.ts";
 import { type ConditionValue, no } from "./condition.ts";
 import { causeThen } from "./provider_failure.ts";
 
-/** Reports a scheduled Job that cannot start. It keeps waiting, because a quota can free up, or a node be added. */
+/** Reports a scheduled Job that cannot start. It keeps waiting, because a quota can free up, or an image appear. */
 export function blockedJob({ object }: Context): ConditionValue | undefined {
   const { kind, phase, message } = object.status?.internal?.scheduledTransfer ?? {};
   if (phase !== "Starting" || message === undefined) return undefined;

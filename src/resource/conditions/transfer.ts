@@ -79,7 +79,7 @@ export function preparing(ctx: Context): ConditionValue {
 /** Returns the condition of a transfer whose Job has not logged in yet. */
 export function starting(ctx: Context): ConditionValue {
   const { kind, message } = transferOf(ctx);
-  const state = message === undefined ? "The Job is starting." : `The Job has not started yet: ${message}`;
+  const state = message === undefined ? "The Job is starting." : `The Job is starting: ${message}`;
   return progress(ctx, kind === "Move" ? `${state} Applications keep running meanwhile.` : state);
 }
 

@@ -16,7 +16,8 @@ import {
   type TransferKind,
 } from "../../api/transfer.ts";
 import { parseTransferRequest, type TransferRequest } from "../../api/transfer_request.ts";
-import { NEVER } from "../../util/clock.ts";
+import { LONG_AGO, NEVER } from "../../util/clock.ts";
+import type { View } from "../view.ts";
 
 /** How long a request can wait to be accepted, and a filled target to be committed, in milliseconds. */
 export const REQUEST_EXPIRY_MS = 300_000;
@@ -37,13 +38,18 @@ export function jobDeadlineMs(kind: TransferKind, sourceBytes: number): number {
 }
 
 /**
- * How long a commit waits for a session or a prepared transaction, in milliseconds. While the writers are stopped,
- * that is only long enough for a monitoring query to end.
+ * How long a commit is tried again while a session or a prepared transaction blocks it, or while a server of a move
+ * does not respond, in milliseconds. It must outlast a call that times out, or that call would discard the Job's work.
  */
-export const COMMIT_PATIENCE_MS = { writersRunning: 60_000, writersStopped: 10_000 } as const;
+export const COMMIT_PATIENCE_MS = 60_000;
 
-/** How long a request or a transfer waits for its own server to answer again, in milliseconds. */
-export const OUTAGE_PATIENCE_MS = 60_000;
+/** How long a request or a transfer waits for a server to respond again, in milliseconds. */
+const OUTAGE_PATIENCE_MS = 60_000;
+
+/** Returns when that wait ends, in monotonic milliseconds. It counts from the last change of any server of the class. */
+export function outagePatienceEndsAt({ serversChangedAt = LONG_AGO }: View): number {
+  return serversChangedAt + OUTAGE_PATIENCE_MS;
+}
 
 /** How long a failing cleanup can hold up the result, in milliseconds. What is left expires or is removed later. */
 export const CLEANUP_MS = 60_000;
@@ -59,7 +65,7 @@ export const RETRY_MS = 10_000;
  *
  * - `refused`: the source or the target cannot be used until a person acts.
  * - `failed`: the Job failed or never started, or its result was not accepted.
- * - `interrupted`: an outage or a restart left it without a result.
+ * - `interrupted`: an outage, a restart or the loss of its pod left it without a result.
  */
 export type AttemptFailure = "refused" | "failed" | "interrupted";
 

@@ -20,7 +20,7 @@ import {
   type TransferKind,
 } from "../../api/transfer.ts";
 import type { TransferRequest } from "../../api/transfer_request.ts";
-import { LONG_AGO, NOW, rfc3339 } from "../../util/clock.ts";
+import { NOW, rfc3339 } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import type { Context } from "../context.ts";
@@ -32,13 +32,11 @@ import {
   currentRequestId,
   isUnanswered,
   JOB_DEADLINE_MS,
-  mayHaveStoppedLogins,
-  OUTAGE_PATIENCE_MS,
+  outagePatienceEndsAt,
   phaseTime,
   REQUEST_EXPIRY_MS,
   requestDeadline,
   requestOf,
-  stopsWriters,
 } from "../model/transfer.ts";
 import { isGone } from "../view.ts";
 import { whyNoBackups } from "./backups.ts";
@@ -175,12 +173,10 @@ function mayStillExist(ctx: Context, providerId: string): boolean {
  * its server, because the load from its own Job can make a health check fail.
  */
 export function outageWaitEndsAt(ctx: Context): number {
-  // A lost server is not expected back, and applications that a move has locked out must not wait.
-  if (awaitsRecovery(ctx) || mayHaveStoppedLogins(ctx.object)) return NOW;
+  if (awaitsRecovery(ctx)) return NOW; // A lost server is not expected back.
   const outage = serverProblem(ctx);
   const isSuspendedByOutage = outage !== undefined && equal(suspensionOf(ctx), outage);
-  if (!isSuspendedByOutage) return NOW;
-  return (ctx.view.serversChangedAt ?? LONG_AGO) + OUTAGE_PATIENCE_MS;
+  return isSuspendedByOutage ? outagePatienceEndsAt(ctx.view) : NOW;
 }
 
 /**
@@ -197,15 +193,18 @@ function missedDeadline({ object, view }: Context, { kind }: OpenTransfer): stri
   return isOverdue ? `The transfer took longer than ${formatDuration(JOB_DEADLINE_MS)}.` : undefined;
 }
 
+/**
+ * Returns whether a commit that begins now ends the transfer if it is blocked. The time alone must not end it, because
+ * the blocker may have gone since the last try, as during the wait for a server.
+ */
+export function isLastCommitTry({ view }: Context, transfer: OpenTransfer): boolean {
+  return view.wallNow - phaseTime(transfer) >= COMMIT_PATIENCE_MS;
+}
+
 function stalledCommit({ view, backoff }: Context, transfer: OpenTransfer): string | undefined {
-  if (transfer.phase !== "Committing") return undefined;
-  // In this phase, the message says what blocks the commit, such as a session or a prepared transaction.
-  const { kind, message: blocker } = transfer;
-  const waitedMs = view.wallNow - phaseTime(transfer);
-  const patienceMs = COMMIT_PATIENCE_MS[stopsWriters(kind) ? "writersStopped" : "writersRunning"];
-  if (blocker !== undefined && waitedMs >= patienceMs) return blocker;
   // A copy fills a database that nobody has used, so a late commit surprises nobody.
-  if (kind === "Copy" || waitedMs < REQUEST_EXPIRY_MS) return undefined;
-  return backoff.failures.commitTransfer?.message ??
+  if (transfer.phase !== "Committing" || transfer.kind === "Copy") return undefined;
+  if (view.wallNow - phaseTime(transfer) < REQUEST_EXPIRY_MS) return undefined;
+  return backoff.failures.commitTransfer?.message ?? transfer.message ??
     `The commit was not possible within ${formatDuration(REQUEST_EXPIRY_MS)}.`;
 }

@@ -40,6 +40,7 @@ import { isBucketPending } from "../../resource/queries/backups.ts";
 import { clamp, consistentAt, fromWallTime, updateSettlesAt } from "../../resource/queries/deadlines.ts";
 import { awaitsDestination } from "../../resource/queries/move.ts";
 import { backupOverdueAt, nextScheduled } from "../../resource/queries/schedule.ts";
+import { serverView } from "../../resource/queries/servers.ts";
 import { transferSuspensionOf } from "../../resource/queries/suspension.ts";
 import { transferOf } from "../../resource/queries/transfer.ts";
 import { outageWaitEndsAt } from "../../resource/queries/transfer_blockers.ts";
@@ -192,9 +193,12 @@ export const transferMachine = chart.createMachine({
       synced: starting,
       on: followedBy("job.ready", "job.reading", "transfer.interrupted"),
     }),
-    stoppingWriters: step("stopWriters", {
+    stoppingWriters: forwardStep("stopWriters", {
       description:
         "Only in a move: stops the users' logins and ends their sessions. The Job then starts its dump.",
+      // While the new server is down, the load cannot begin, and the downtime would be wasted.
+      dueAt: (ctx) =>
+        serverView(ctx.view, transferOf(ctx).target)?.problem ? ctx.view.now + ENDS_CHECK_MS : NOW,
       synced: (ctx) => progress(ctx, "Stopping the logins."),
       on: followedBy("job.reading", "transfer.interrupted"),
     }),
@@ -208,8 +212,7 @@ export const transferMachine = chart.createMachine({
     [POINT_OF_NO_RETURN]: forwardStep("commitTransfer", {
       description:
         "One transaction makes the target live: it marks a copy complete, swaps two names, or switches servers. A backup writes its manifest instead, and a trial its result.",
-      timing: `Waits ${formatDuration(COMMIT_PATIENCE_MS.writersRunning)} for a session that is in the way ` +
-        `(${formatDuration(COMMIT_PATIENCE_MS.writersStopped)} in a move).`,
+      timing: `Waits ${formatDuration(COMMIT_PATIENCE_MS)} for a session that is in the way.`,
       // A message means that the last try was blocked, for example by an open session.
       dueAt: (ctx) =>
         transferOf(ctx).message === undefined ? NOW : ctx.backoff.transferStepAt + COMMIT_RETRY_MS,

@@ -1,6 +1,7 @@
 /** A move that cannot keep every write does not happen, and says what to do. */
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
+import { COMMIT_PATIENCE_MS } from "../../../src/resource/model/transfer.ts";
 import { processes } from "../../support/jobs.ts";
 import { paste } from "../postgres/paste.ts";
 import { leftovers, sql } from "../postgres/support.ts";
@@ -159,7 +160,19 @@ Deno.test("the old database reopens", async (t) => {
   }
   await step("a superuser's session stays", async () => {
     let ended: Promise<unknown> | undefined;
-    await app.follow(await app.failedMove(MOVE, async () => ({ ended } = await openSession(app))));
+    const endPatience = async () => {
+      await app.ns.waitFor(
+        "db",
+        ({ status }) => status?.transfer?.phase === "Committing" && !!status.transfer.message,
+      );
+      const time = new Date(Date.now() - COMMIT_PATIENCE_MS).toISOString();
+      await app.ns.patch("db/status", { status: { transfer: { time } } });
+    };
+    const [error] = await Promise.all([
+      app.failedMove(MOVE, async () => ({ ended } = await openSession(app))),
+      endPatience(),
+    ]);
+    await app.follow(error);
     await ended;
   });
   await step("the operator is killed, and its local Job with it", async () => {

@@ -15,7 +15,7 @@ import { assertOffersNoSkipCommand, followSkipAdvice } from "../../support/skips
 import { restoreOf } from "../../support/transfers/requests.ts";
 import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
-const FATES = ["fails", "killed", "lost", "vanishes", "pending"] as const;
+const FATES = ["fails", "killed", "evicted", "lost", "vanishes", "pending"] as const;
 
 for (const fate of sample(FATES)) {
   backupTest(

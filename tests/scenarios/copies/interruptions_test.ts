@@ -137,7 +137,7 @@ for (const kind of SERVER_KINDS) {
 }
 
 for (const kind of ["Copy", "Restore", "Move"] as const) {
-  for (const phase of sample(kind === "Move" ? ["Starting"] : ["Starting", "Filling", "Committing"], kind)) {
+  for (const phase of sample(["Starting", "Filling", "Committing"], kind)) {
     transferTest(
       kind,
       `a failed probe of its server only delays a transfer of the kind ${kind} in the phase ${phase}`,
@@ -149,9 +149,8 @@ for (const kind of ["Copy", "Restore", "Move"] as const) {
         rig.begin();
         await rig.reach(phase);
         const { started } = jobs;
-        // Unlike `stop`, this ends no session.
         const server = transfers.servers.of("a")!;
-        server.downSince = world.clock.monotonic();
+        server.cutOff();
         world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "now" });
         await world.reaches("orders", "Ready", "False/ProviderUnavailable");
         server.start();
@@ -166,7 +165,7 @@ for (const kind of ["Copy", "Restore", "Move"] as const) {
 transferTest("Restore", "a request waits out a failed probe of its server", async (rig) => {
   const { world, transfers } = rig;
   const server = transfers.servers.of("a")!;
-  server.downSince = world.clock.monotonic();
+  server.cutOff();
   world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "now" });
   await world.reaches("orders", "Ready", "False/ProviderUnavailable");
   rig.begin();

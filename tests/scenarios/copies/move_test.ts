@@ -118,7 +118,7 @@ for (
   const [fate, cause] of [["killed", "exit code 137"], ["fails", "connection lost"], ["lost", "failed"], [
     "vanishes",
     "deleted",
-  ]] as const
+  ], ["evicted", "deleted"]] as const
 ) {
   moveTest(
     `the old database reopens, and is not stopped again, after a Job's fate is "${fate}"`,
@@ -137,11 +137,11 @@ moveTest("a move whose writers cannot be stopped fails", async (rig) => {
   await assertStays(rig, "etl");
 });
 
-moveTest("a session that blocks the switch keeps the application down only briefly", async (rig) => {
+moveTest("a session that blocks the switch keeps the application down for a minute", async (rig) => {
   rig.transfers.errors.set("commit", new ProviderError("busy", "Session 4711 is writing."));
   rig.begin();
   await rig.reach("Committing");
-  await rig.world.run(15_000);
+  await rig.world.run(65_000);
   assertEquals(rig.writable(), ["a"]);
   await assertStays(rig, "4711");
 });

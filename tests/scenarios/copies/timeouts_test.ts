@@ -1,4 +1,4 @@
-/** A call that times out on a busy server interrupts a transfer, and does not end it. @module */
+/** A call that times out, or a short outage of a server, delays a transfer and does not end it. @module */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ProviderError, TIMED_OUT } from "../../../src/providers/provider.ts";
 import { MINUTE } from "../../support/fleet.ts";
@@ -46,25 +46,118 @@ for (const kind of ["Restore", "Move"] as const) {
   });
 }
 
-transferTest("Move", "a move that has stopped the logins does not wait for a hanging server", async (rig) => {
+for (const side of ["a", "b"]) {
+  for (const hangs of [true, false]) {
+    const what = `${hangs ? "is silent" : "refuses only new connections"}`;
+    transferTest(
+      "Move",
+      `a move completes although the server ${side} ${what} for 45 seconds`,
+      async (rig) => {
+        rig.jobs.fate = () => ["succeeds", 2 * MINUTE];
+        rig.begin();
+        await rig.reach("Filling");
+        const server = rig.transfers.servers.of(side)!;
+        server.cutOff({ hangs });
+        await rig.world.run(45_000);
+        server.start();
+        await rig.reach("Complete");
+        assertEquals([rig.jobs.started, rig.writable()], [1, ["b"]]);
+      },
+    );
+  }
+}
+
+transferTest(
+  "Move",
+  "a move reopens its database within two minutes if the new server stays silent",
+  async (rig) => {
+    rig.jobs.fate = () => ["succeeds", 12 * MINUTE];
+    rig.begin();
+    await rig.reach("Filling");
+    rig.transfers.servers.of("b")!.cutOff({ hangs: true });
+    await rig.world.run(2 * MINUTE);
+    assertEquals([rig.commits(), rig.writable()], [0, ["a"]]);
+  },
+);
+
+transferTest(
+  "Move",
+  "a move does not stop the logins while its new server is known to be down",
+  async (rig) => {
+    const { world, jobs, transfers } = rig;
+    const server = transfers.servers.of("b")!;
+    const getJob = jobs.get.bind(jobs);
+    jobs.get = () => Promise.resolve({ phase: "Pending" });
+    rig.begin();
+    await rig.reach("Starting");
+    await world.run(5_000);
+    server.cutOff();
+    await world.waitFor(() => rig.classes.get("gold")!.status!.servers!.some(({ reachable }) => !reachable));
+    jobs.get = getJob;
+    await world.run(30_000);
+    assertEquals([rig.transfer()?.phase, rig.writable()], ["Stopping", ["a"]]);
+    server.start();
+    await rig.reach("Complete");
+  },
+);
+
+transferTest("Move", "a move outlasts a server that briefly refuses the operator's password", async (rig) => {
+  rig.jobs.fate = () => ["succeeds", 2 * MINUTE];
   rig.begin();
   await rig.reach("Filling");
-  Object.assign(rig.transfers.servers.of("b/")!, { hangs: true }).stop();
-  await rig.world.run(20_000);
-  assertEquals([rig.commits(), rig.writable()], [0, ["a"]]);
+  rig.transfers.errors.set("size", new ProviderError("unauthorized", "The token has expired"));
+  await rig.world.run(45_000);
+  rig.transfers.errors.clear();
+  await rig.reach("Complete");
 });
 
-for (const [hangsMs, result] of [[30_000, "Complete"], [5 * MINUTE, "Failed"]] as const) {
-  lossTest(`a recovery whose new server hangs for ${hangsMs} ms ends as ${result}`, async (rig) => {
+for (const [failsMs, result, server] of [[45_000, "Complete", "b"], [65_000, "Failed", "a"]] as const) {
+  transferTest("Move", `a move whose commit times out for ${failsMs} ms ends as ${result}`, async (rig) => {
+    const { world, transfers: { errors } } = rig;
+    errors.set("commit", TIMEOUT);
+    rig.begin();
+    await rig.reach("Committing");
+    await world.run(failsMs);
+    errors.clear();
+    await rig.reach(result);
+    assertEquals(rig.writable(), [server]);
+  });
+}
+
+transferTest(
+  "Move",
+  "a commit gets another try if its patience ends during the wait for a server",
+  async (rig) => {
+    const { world, transfers: { errors, servers } } = rig;
+    errors.set("commit", TIMEOUT);
+    rig.begin();
+    await rig.reach("Committing");
+    await world.run(20_000);
+    servers.of("a")!.cutOff();
+    await world.run(45_000);
+    errors.clear();
+    servers.of("a")!.start();
+    await rig.reach("Complete");
+  },
+);
+
+for (
+  const [hangs, outageMs, result] of [
+    [true, 30_000, "Complete"],
+    [false, 45_000, "Complete"],
+    [true, 5 * MINUTE, "Failed"],
+  ] as const
+) {
+  const what = hangs ? "hangs" : "refuses connections";
+  lossTest(`a recovery whose new server ${what} for ${outageMs} ms ends as ${result}`, async (rig) => {
     await rig.lose();
     rig.jobs.fate = () => ["succeeds", 12 * MINUTE];
     await rig.begin();
-    const server = Object.assign(rig.server("b/"), { hangs: true });
-    server.stop();
-    server.boot--; // It does not restart.
+    const server = rig.server("b");
+    server.cutOff({ hangs });
     const isNoticed = () => rig.classes.get("gold")!.status!.servers!.some(({ reachable }) => !reachable);
     await rig.world.waitFor(isNoticed, 6 * MINUTE, 1_000);
-    await rig.world.run(hangsMs);
+    await rig.world.run(outageMs);
     server.start();
     await rig.ends(result);
   });

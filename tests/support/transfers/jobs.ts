@@ -15,7 +15,7 @@ import { type Data, emptyData, isUp, pointIn, SOURCE_BYTES } from "./storage.ts"
 
 /**
  * How a Job ends. `lost` loads the data, but its node fails before Kubernetes learns that. `killed` and `fails` end
- * halfway. `pending` never gets its image. `unloadable` succeeds, but a backup that it writes cannot be loaded.
+ * halfway, and so does `evicted`, whose pod is deleted. `pending` never gets its image. `unloadable` succeeds, but a backup that it writes cannot be loaded.
  * With `badRows`, only its schema can. `fillsDisk` ends a load halfway.
  * `blocks` makes a migration wait again and again.
  */
@@ -23,6 +23,7 @@ export type JobFate =
   | "succeeds"
   | "fails"
   | "killed"
+  | "evicted"
   | "lost"
   | "vanishes"
   | "pending"
@@ -47,6 +48,8 @@ const STAGED = ["Restore", "Trial"];
 const BAD_DATA: JobState = { phase: "Failed", message: "The dump cannot be loaded", failure: "badData" };
 
 const DISK_FULL: JobState = { phase: "Failed", message: "No space left on device", failure: "diskFull" };
+
+const EVICTED: JobState = { phase: "Failed", message: "The pod was deleted", failure: "disrupted" };
 
 const CONNECTION_LOST: JobState = {
   phase: "Failed",
@@ -129,10 +132,11 @@ export class SimulatedJobs implements Jobs {
   }
 
   async #execute(program: Program, onReady: () => void): Promise<JobState> {
-    const { storage } = this.backend;
+    const { storage, servers } = this.backend;
     const { kind, source, target } = program;
     const isConnected = this.#connect(program);
-    if (!isConnected()) return CONNECTION_LOST;
+    const isRefused = [source, target].some((end) => end && servers.of(end.id)?.isUp === false);
+    if (isRefused || !isConnected()) return CONNECTION_LOST;
     const filled = target
       ? storage.find(target.id)![STAGED.includes(kind) ? "staging" : "data"]!
       : emptyData("");
@@ -154,7 +158,8 @@ export class SimulatedJobs implements Jobs {
         const [server, database] = [servers.of(id), storage.find(id)];
         // A restore also works after the live database was dropped.
         const exists = database && (storage.exists(database) || (STAGED.includes(kind) && id === target?.id));
-        return storage.logins.get(login) === password && server?.isUp !== false && server?.boot === boot &&
+        return storage.logins.get(login) === password && server?.keepsConnections !== false &&
+          server?.boot === boot &&
           exists && (point !== undefined || isUp(database.cloud));
       });
   }
@@ -171,6 +176,7 @@ export class SimulatedJobs implements Jobs {
       if (fate === "fillsDisk" && program.target) return DISK_FULL;
       if (!isConnected() || (fate === "fails" && share === 1)) return CONNECTION_LOST;
       if (fate === "killed" && share === 1) return { phase: "Failed", message: describeExit(137) };
+      if (fate === "evicted" && share === 1) return EVICTED;
       filled.origin = data.origin;
       filled.rows = data.rows.slice(0, Math.floor(share * data.rows.length));
       filled.bytes = share * SOURCE_BYTES;

@@ -49,6 +49,17 @@ export class Server {
     this.boot++;
   }
 
+  /** Begins an outage that ends no session, as of the network. With `hangs`, calls time out instead of being refused. */
+  cutOff({ hangs = false } = {}): void {
+    this.downSince ??= this.clock.monotonic();
+    this.hangs = hangs;
+  }
+
+  /** Whether a connection that was open before the current outage still is. Its keepalives give up after a minute. */
+  get keepsConnections(): boolean {
+    return this.downSince === undefined || this.clock.monotonic() - this.downSince < 60_000;
+  }
+
   start(): void {
     if (this.isListed) this.downSince = undefined;
   }

@@ -32,6 +32,9 @@ import type { OperationRun } from "../../env.ts";
 
 type StreamerEnv = NonNullable<JobRequest["streamerEnv"]>;
 
+/** The code of the error for a Job whose result is gone, as after an autoscaler has removed its idle node. */
+export const RESULT_LOST = "ResultLost";
+
 function folderOf({ ctx }: OperationRun, { target, backup }: OpenTransfer): string {
   const firstId = recordedFirstId(ctx.object) ?? asFirstId(target);
   const series = seriesOf(ctx.view.clusterId, ctx.object.metadata, firstId);
@@ -195,5 +198,6 @@ export async function commitTrial(
 }
 
 function lostResult(): OperationError {
-  return new OperationError("rejected", "The Job was removed before the operator had recorded its result.");
+  const message = "The Job or its pod was removed before the operator had recorded its result.";
+  return new OperationError("rejected", message, { code: RESULT_LOST });
 }

@@ -15,6 +15,7 @@ import {
   type EndedTransfer,
   isScheduled,
   type OpenTransfer,
+  retryNotice,
   type ScheduledKind,
   type TransferHistoryEntry,
 } from "../../../api/transfer.ts";
@@ -161,7 +162,7 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
   precondition("sameTransfer", transfer.phase === "CleaningUp");
   await removeLeftovers(run, transfer);
   const { next, message } = transfer;
-  if (next === "Queued") return void await advance(run, transfer, { phase: next, message });
+  if (next === "Queued") return emitRetry(run, await advance(run, transfer, { phase: next, message }));
 
   const ended = bounded<EndedTransfer>({
     ...lasting(run, transfer),
@@ -280,6 +281,14 @@ function completion({ ctx }: OperationRun, transfer: OpenTransfer): string {
   }
   // Replaced or left-behind data is older than its dump, so the time of the dump would mislead.
   return dataTime === undefined || source.replaced !== undefined ? `${what}.` : `${what} as of ${dataTime}.`;
+}
+
+/** Emits the cause of a failed attempt, which the status loses when the next attempt begins. */
+function emitRetry({ env, ctx: { object } }: OperationRun, transfer: OpenTransfer): void {
+  if (transfer.kind === "Copy") return; // Its condition `CopyFailed` causes a Warning of its own.
+  const { action } = TRANSFER_WORDS[transfer.kind];
+  const note = oneLine(retryNotice(transfer) ?? "");
+  emit(env, object, { type: "Warning", reason: `${action}Retrying`, action, note });
 }
 
 /** Emits the result as an Event. Notices become a Warning only if the transfer took effect. */

@@ -19,13 +19,15 @@ import { requestedId } from "../../../resource/model/spec.ts";
 import { stopsWriters } from "../../../resource/model/transfer.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { transferOf } from "../../../resource/queries/transfer.ts";
+import { isLastCommitTry } from "../../../resource/queries/transfer_blockers.ts";
+import { OperationError } from "../../../resource/stores/backoff.ts";
 import { isGone } from "../../../resource/view.ts";
 import { classifyTransfer } from "../../../statechart/transfer/events.ts";
 import type { OperationRun } from "../../env.ts";
 import { readById, storeRead } from "../../requests.ts";
 import { replacedStatus } from "../../status/replaced_status.ts";
 import { recordRestored } from "../skips.ts";
-import { commitBackup, commitTrial } from "./bucket.ts";
+import { commitBackup, commitTrial, RESULT_LOST } from "./bucket.ts";
 import { guarded, jobName, onTarget, refOf } from "./calls.ts";
 import { giveUpIfAbandoned } from "./cleanup.ts";
 import { recoveredStatus, requireNoDuplicate } from "./recovery.ts";
@@ -38,11 +40,15 @@ export async function commitTransfer(run: OperationRun): Promise<void> {
     await (commitsInBucket(transfer.kind) ? commitInBucket : commitOnServer)(run, transfer);
   } catch (error) {
     const { failure, message } = failureOf(run, error);
-    if (failure === "refused") return void await failAttempt(run, transfer, "failed", message);
+    if (failure === "refused") {
+      const isLost = error instanceof OperationError && error.code === RESULT_LOST;
+      return void await failAttempt(run, transfer, isLost ? "interrupted" : "failed", message);
+    }
     // A blocker, such as a session, is shown in the status while the commit is retried. A move treats an outage like a
     // blocker instead of backing off, because its applications are down meanwhile.
     const isBlocked = error instanceof ProviderError && error.errorClass === "busy";
     if (!isBlocked && !stopsWriters(transfer.kind)) throw error;
+    if (isLastCommitTry(run.ctx, transfer)) return void await failAttempt(run, transfer, "refused", message);
     return void await advance(run, transfer, { phase: "Committing", message });
   }
   await advance(run, transfer, { phase: "Finishing" });
@@ -103,12 +109,22 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
     restorePoints: withPoints(object.status, { replaced: replacedStatus(object, database?.transfers) }),
   };
   const origin = { copiedFrom: dataTime ? { time: dataTime } : undefined, internal: { copySource: source } };
-  await advance(run, transfer, cleaningUp, kind === "Copy" ? mergeStatus(status, origin) : status);
+  const change = {
+    ...cleaningUp,
+    notices: [...commitNotices(transfer, database), ...transfer.notices ?? []],
+  };
+  await advance(run, transfer, change, kind === "Copy" ? mergeStatus(status, origin) : status);
 
   if (hasMoved) stores.cache.putClones([]);
   if (observation.kind !== "gone") storeRead(run, observation);
   // The poll shows that the old database is out of use, and the next move is placed by the servers' counts.
   if (hasMoved) env.requestPoll();
+}
+
+/** Returns what the transfer's commit has left in the database's record for the result to say. */
+function commitNotices({ request }: OpenTransfer, database: Database | undefined): string[] {
+  const last = database?.transfers?.last;
+  return last?.request === request && last.notice !== undefined ? [last.notice] : [];
 }
 
 /** Returns the notes that tie a moved import to its backups and its manifest, even if the new server is already lost. */
