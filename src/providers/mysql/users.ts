@@ -86,7 +86,7 @@ export class Users {
 
   /** Creates a locked user without privileges or a known password, unless it exists. */
   async reserve(user: string): Promise<void> {
-    await this.#change(user, `CREATE USER ${this.#definition(user, this.hash())} ACCOUNT LOCK`, "user");
+    await this.#create(user, `${this.#definition(user, this.hash())} ACCOUNT LOCK`);
   }
 
   /** Grants a user privileges on the database, by default an `Owner`'s. That does not let a locked user log in. */
@@ -162,7 +162,7 @@ export class Users {
     const max = limitOf(record, n);
     const limit = max === undefined ? "" : ` WITH MAX_USER_CONNECTIONS ${max}`;
     const definition = `${this.#definition(user, hash, this.server.usersRequireTls)}${limit} ACCOUNT UNLOCK`;
-    const created = await this.#change(user, `CREATE USER ${definition}`, "user");
+    const created = await this.#create(user, definition);
     const { access } = userAt(record, n);
     await this.grant(user, access === "Owner" ? undefined : PRIVILEGES[access]);
     if (!created) await this.#change(user, `ALTER USER ${definition}`);
@@ -363,6 +363,16 @@ export class Users {
       if (matches) return plugin;
     }
     return plugins[0]!;
+  }
+
+  /** Creates one of the database's own users. Returns false if it exists. */
+  async #create(user: string, definition: string): Promise<boolean> {
+    const create = () => this.#change(user, `CREATE USER ${definition}`, "user");
+    if (await create()) return true;
+    if (this.server.info!.engine !== "mariadb" || await this.exists(user)) return false;
+    // MariaDB also refuses a missing user whose grants remain, as after a dump without `mysql.global_priv`.
+    await this.session.mutate(`DROP USER IF EXISTS ${account(user)}`);
+    return await create();
   }
 
   /** Locks a user and replaces its passwords, by default with a random one. Returns false if the user does not exist. */

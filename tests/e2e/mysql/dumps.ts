@@ -1,15 +1,16 @@
 /** Runs the documented commands that dump a database and back up a server. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { codeBlocks, readSection } from "../../docs/support.ts";
 import { ALTERNATE, MAIN, MIGRATOR, READER, WRITER } from "../../support/logins.ts";
-import { CALL } from "../../support/provider_calls.ts";
+import { CALL, failure } from "../../support/provider_calls.ts";
 import { type Credentials, logIn } from "../providers/rotation.ts";
 import { runDocumented } from "../providers/users.ts";
+import { fixIn } from "../support/managed.ts";
 import { connect, type MysqlServer, startMysql } from "../support/mysql.ts";
 import { runOrThrow } from "../support/process.ts";
 import { shared } from "./logins.ts";
 import { keepWriting, type MysqlFixture, onEachEngine, PASSWORD, providerOn } from "./support.ts";
-import { lock, run, temporarily } from "./undelete.ts";
+import { lock, optionalGrants, run, temporarily } from "./undelete.ts";
 
 const BACK_UP = await readSection("docs/tasks/administrator/prepare-for-production.md", "Back up the server");
 const backupBlock = (language: string) =>
@@ -147,3 +148,40 @@ onEachEngine("the documented backup of a server brings back its data, logins and
   assertEquals((await restored.sql("SELECT * FROM v WHERE n = 0")).length, 1);
   assertEquals((await provider.get(deleted.id, CALL)).lock?.purgeAt, locked.lock!.purgeAt);
 });
+
+onEachEngine("the logins return after a dump that lacks the users, but has their grants", async (f) => {
+  const database = await f.create();
+  const logins = [MAIN, WRITER, READER];
+  for (const login of logins) (await logIn(shared(f), database, login))[Symbol.dispose]();
+  const { access } = await f.provider.get(database.id, CALL);
+  const names = [access!.username, ...access!.logins!.map(({ username }) => username)];
+  await f.server.sql(
+    `DELETE FROM mysql.global_priv WHERE User IN ('${names.join("', '")}'); FLUSH PRIVILEGES`,
+  );
+
+  using main = await logIn(shared(f), database, MAIN);
+  await main.sql("CREATE TABLE t (n INT)");
+  // The alternate login comes first, so that the first login is only reserved.
+  using writer = await logIn(shared(f), database, { ...WRITER, alternate: true });
+  await writer.sql("INSERT INTO t VALUES (1)");
+  using reader = await logIn(shared(f), database, READER);
+  assertEquals(await reader.sql("SELECT n FROM t"), [{ n: 1 }]);
+  await assertRejects(() => reader.sql("DELETE FROM t"));
+}, ["mariadb"]);
+
+onEachEngine(
+  "a chosen username returns after such a dump, once an administrator has marked it again",
+  async (f) => {
+    await using _grants = await optionalGrants(f);
+    const username = "db_shop";
+    const database = await f.create({ username });
+    await f.server.sql(
+      `DELETE FROM mysql.global_priv WHERE '${username}' IN (User, SUBSTRING_INDEX(Host, '.', 1)); FLUSH PRIVILEGES`,
+    );
+    const enable = () =>
+      f.provider.logins!.setPassword(database.id, { login: MAIN, password: PASSWORD, username }, CALL);
+    await f.server.sql(fixIn((await failure(enable())).message).join("; "));
+    assert(await f.logsIn(await enable()));
+  },
+  ["mariadb"],
+);
