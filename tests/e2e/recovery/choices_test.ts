@@ -16,7 +16,10 @@ import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { startSite } from "./rig.ts";
 
-const SHOP = { className: "shared", version: "15", databaseName: "shop", users: [READER] };
+/** The servers' default locale is C, which knows only the letters of ASCII. */
+const parameters = { locale: "C.UTF-8" };
+const SHOP = { className: "shared", version: "15", databaseName: "shop", users: [READER], parameters };
+const allowed = { parameters: ["encoding", "locale", "collation"] };
 
 /** An administrator's roles, each with the only statement that names it. */
 const GRANTS = {
@@ -50,9 +53,10 @@ Deno.test("on a bad day", async (t) => {
 
   await step("a database returns to a server that went back to before its creation", async () => {
     await whileHalted("cp -a data snapshot");
+    await site.rig.configure(undefined, { allowed });
     const id = await ns.provision("orders", SHOP);
     await site.query("orders", `CREATE TABLE orders AS SELECT 1 AS n; ${GATE}`);
-    await site.list([old, next]);
+    await site.list([old, next], { allowed });
     await ns.reaches("orders", "BackedUp", "True");
     const secret = await site.secret("orders/reader");
     await whileHalted("rm -r data && mv snapshot data");
@@ -140,7 +144,10 @@ Deno.test("on a bad day", async (t) => {
       (text) => text.replace("className: postgres", "className: shared"),
     );
     await reader.run(`kubectl config set-context --current --namespace=${ns.name}`);
-    await reader.follow("docs/tasks/administrator/recover.md", "If a backup does not load");
+    await reader.follow("docs/tasks/administrator/recover.md", "If a backup does not load", {
+      PARAMETERS: "encoding: UTF8, locale: C.UTF-8, collation: C.UTF-8",
+    });
+    assertEquals(await site.query("orders", "SELECT lower('É')"), [{ lower: "é" }]);
     assertEquals(await site.query("orders/reader", "SELECT plain FROM people"), [{ plain: "Zoe" }]);
     await site.edb("recover shared --yes");
   });
