@@ -1442,6 +1442,10 @@ spec:
                             - Schema
                             - Full
                           description: Kind of the trial. Schema loads the schema, and only reads the rows. Full loads both.
+                        finding:
+                          description: For a trial, what a restore would lack.
+                          type: string
+                          maxLength: 4096
                         next:
                           description: In the phases Aborting and CleaningUp, the phase that follows the cleanup.
                           type: string

@@ -140,6 +140,8 @@ export interface AcceptedTransfer extends Described {
   readonly backup?: string | undefined;
   /** Set for a trial. */
   readonly trial?: TrialKind | undefined;
+  /** For a trial, what a restore would lack. The commit saves it with the result. */
+  readonly finding?: string | undefined;
 }
 
 /** The fields of a transfer that depend on its open phase. */

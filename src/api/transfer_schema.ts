@@ -88,6 +88,7 @@ export const scheduledTransferSchema = z.object({
   ...fields,
   source: sourceSchema.omit({ replaced: true }).optional().describe("The database that is read."),
   trial: trialKindSchema.optional(),
+  finding: text.optional().describe("For a trial, what a restore would lack."),
   next,
 }).omit({ notices: true }) as z.ZodType as z.ZodType<OpenTransfer>;
 

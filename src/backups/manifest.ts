@@ -103,6 +103,8 @@ const trialSchema = z.object({
   time,
   kind: z.enum(["Schema", "Full"]),
   error: z.string().max(1_024).optional(),
+  /** See `Prepared.finding`. Unlike an error, it never changes which backup is chosen or kept. */
+  finding: z.string().max(1_024).optional(),
 });
 
 /** The result of a trial. */

@@ -167,6 +167,8 @@ export interface Prepared extends Differences {
   readonly prerequisites?: string | undefined;
   /** Only for a backup: whether its load needs {@linkcode TransferRef.allowOwnerChange}. */
   readonly changesOwners?: true | undefined;
+  /** Only for a trial: what a restore would lack although the load works, and the cure. */
+  readonly finding?: string | undefined;
 }
 
 /** Whether a transfer can still commit (`open`), has committed, or never will (`aborted`). */

@@ -2,7 +2,7 @@
  * The condition `BackedUp`. It has no effect on the others.
  *
  * A backup helps only if it is recent and can be loaded. The condition reports the first problem in this order: no
- * backup can be taken, backups fail or are late, or the last backup does not load.
+ * backup can be taken, backups fail or are late, the last backup does not load, or a restore would lack rows.
  *
  * @module
  */
@@ -17,6 +17,8 @@ import { type BackupFacts, backupFacts, whyUnwanted } from "../queries/backups.t
 import { backupOverdueAt } from "../queries/schedule.ts";
 import { blockedJob, loadBlocker } from "./backup_blockers.ts";
 import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
+
+const UPDATE_GUIDE = "docs/tasks/developer/use-extensions.md#update-an-extension";
 
 /** Returns `BackedUp`, if the class has backups or the database has had them. */
 export function backedUp(ctx: Context): ConditionValue | undefined {
@@ -59,7 +61,8 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
   const blocker = loadBlocker(ctx, facts);
   if (blocker !== undefined) return blocker;
   if (!hasData(newest)) return yes(newest, emptiness(facts));
-  return trialProblem(ctx, facts, backups.settings) ?? yes(newest, proof(facts, backups.settings));
+  return trialProblem(ctx, facts, backups.settings) ?? trialFinding(ctx, facts, backups.settings) ??
+    yes(newest, proof(facts, backups.settings));
 }
 
 /** The class has no backup settings now. A user who relied on backups must learn that they have stopped. */
@@ -104,7 +107,7 @@ function trialProblem(
   settings: BackupSettings,
 ): ConditionValue | undefined {
   const { newest, lastTried, lastFullyTried, trialKind } = facts;
-  const { metadata: { namespace, name }, status } = ctx.object;
+  const { status } = ctx.object;
   if (trialKind !== undefined && ctx.view.now < diskFullWaitEndsAt(ctx, facts, settings)) {
     const error = status?.internal?.trialFailure?.message;
     return no(
@@ -122,10 +125,13 @@ function trialProblem(
     const limit = failed === lastFullyTried && trialKind !== "Full"
       ? "The database is now too large for a full trial, so also ask an administrator to raise verifyMaxSizeGb. "
       : "";
+    const template = failed.prerequisites === undefined
+      ? ""
+      : `The class's template may have another version of an extension. See ${UPDATE_GUIDE}. `;
     return no(
       "TrialFailed",
       `${BACKUP_PREFIX}${failed.id} cannot be restored. Correct the cause, and then run ` +
-        `"kubectl edb backup ${name} -n ${namespace}". ${limit}The cause: ${failed.trial.error}`,
+        `${backupCommand(ctx)}. ${limit}${template}The cause: ${failed.trial.error}`,
     );
   }
 
@@ -133,6 +139,21 @@ function trialProblem(
   const failure = trialKind && status?.internal?.trialFailure;
   return failure &&
     no("TrialFailed", `The last backup could not be tried. ${failure.message} The operator tries again.`);
+}
+
+/** Without trials, nothing could clear an earlier finding, so only a restore's notice remains. */
+function trialFinding(
+  ctx: Context,
+  { lastTried }: BackupFacts,
+  settings: BackupSettings,
+): ConditionValue | undefined {
+  const finding = lastTried?.trial.finding;
+  if (finding === undefined || settings.verifyIntervalMs === 0) return undefined;
+  return no("NeedsAdministrator", `The last backup is complete. ${finding} Then run ${backupCommand(ctx)}.`);
+}
+
+function backupCommand({ object: { metadata } }: Context): string {
+  return `"kubectl edb backup ${metadata.name} -n ${metadata.namespace}"`;
 }
 
 function proof({ newest, lastTried }: BackupFacts, settings: BackupSettings): string {

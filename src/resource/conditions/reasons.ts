@@ -456,11 +456,11 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   NeedsAdministrator: {
     actionBy: "user",
     means:
-      "The last backup is complete, but has objects that only an administrator can create, such as a foreign server.",
+      "The last backup is complete, but only an administrator can bring all of it back. It has objects that the owner cannot create, such as a foreign server, or rows in an extension's tables that the owner cannot fill.",
     operator:
-      "Goes on taking backups, but neither tests nor restores backups with objects that only an administrator can create.",
+      "Goes on taking backups. If the class's template supplies the extension, the operator also tests and restores them, without those rows. Otherwise, it does neither.",
     user:
-      "Nothing, if you need these objects. To get the data back, ask an administrator to load the backup by hand.",
+      "Ask an administrator to follow the message. If you need objects that the owner cannot create, the administrator must load the backup by hand.",
   },
   BucketUnavailable: {
     actionBy: "user",

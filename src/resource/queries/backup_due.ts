@@ -6,7 +6,7 @@
 import type { BackupSettings } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
 import { timeInBackupId } from "../../backups/layout.ts";
-import { isVerified } from "../../backups/manifest.ts";
+import { isVerified, wasScheduled } from "../../backups/manifest.ts";
 import { committedGeneration } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { LONG_AGO, NEVER, NOW } from "../../util/clock.ts";
@@ -72,7 +72,11 @@ export function trialDueAt(ctx: Context, facts: BackupFacts, settings: BackupSet
 
   // An earlier trial says nothing about a backup with other needs, such as an extension from the class's template.
   const needsMore = newest.obstacle !== undefined || newest.prerequisites !== lastTried?.prerequisites;
-  if (needsMore && newest.trial === undefined) return fromWallTime(ctx, Date.parse(newest.dataTime));
+  // The operator cannot see the cure of a finding, such as a grant in the template. A requested backup checks for it.
+  const mayBeCured = lastTried?.trial.finding !== undefined && !wasScheduled(newest);
+  if ((needsMore || mayBeCured) && newest.trial === undefined) {
+    return fromWallTime(ctx, Date.parse(newest.dataTime));
+  }
 
   const dueAfter = (last: TriedBackup | undefined) => {
     const isUnproven = last === undefined || !hasPassed(last.trial.time, ctx.view.wallNow) ||

@@ -72,6 +72,7 @@ export function backingUp(server: PostgresServer, provider: PostgresProvider, li
   const db = {
     ...restoring(server, provider, live),
     source: transfers.source(ref),
+    backupTarget: transfers.target(ref),
     trial: transfers.target({ ...ref, kind: "Trial", trial: "Full" }),
     schemaTrial: transfers.target({ ...ref, kind: "Trial", trial: "Schema" }),
     async startBackup(streamer = STREAMER.upload, givesWay = false) {

@@ -1,11 +1,12 @@
 /** Which kind of trial a backup gets, and what its result replaces. @module */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { GIB } from "../../../src/api/quantity.ts";
 import { FILES } from "../../../src/backups/layout.ts";
 import type { Manifest } from "../../../src/backups/manifest.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { backupsIn } from "../../support/points.ts";
+import { lossTest } from "../recovery/loss_rig.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 const FULL = { verifyMaxSizeGb: 1 };
@@ -110,4 +111,70 @@ backupTest("a trial whose Job cannot be read does not block a deletion", {}, asy
   rig.jobs.get = () => Promise.reject(new KubeError("forbidden", "The operator cannot get Jobs"));
   await rig.world.delete("orders", SWEEP, 1_000);
   assertEquals(rig.transfers.leftovers(), []);
+});
+
+const FINDING = "A restore can lack rows of the extension jobs.";
+
+backupTest("a trial's finding survives a restart, and a requested backup clears it", {}, async (rig) => {
+  const { world, transfers } = rig;
+  transfers.finding = FINDING;
+  rig.create();
+  await rig.reach("Trial");
+  rig.process.restart();
+  await rig.verified();
+  assertEquals(trials(rig), ["False/NeedsAdministrator", "Schema passed"]);
+  assertStringIncludes(world.message("orders", "BackedUp"), FINDING);
+
+  transfers.finding = undefined;
+  await rig.passTime(DAY);
+  assertEquals([trials(rig), rig.backupsInBucket().length], [
+    ["False/NeedsAdministrator", "Schema passed"],
+    2,
+  ]);
+  for (let n = 0; n < 2; n++) {
+    await rig.runTransfer({ kind: "Backup" });
+    await world.run(SWEEP);
+    assertEquals(trials(rig), ["True/BackedUp", "Schema passed", "Schema passed"]);
+  }
+});
+
+backupTest("a trial's finding hides no other problem, and ends with the class's trials", {}, async (rig) => {
+  const { world, jobs } = rig;
+  const request = () => rig.runTransfer({ kind: "Backup" }).then(() => world.run(SWEEP));
+  rig.transfers.finding = FINDING;
+  jobs.fate = () => ["unloadable", 0];
+  rig.create();
+  await world.run(SWEEP);
+  assertEquals(trials(rig), ["False/TrialFailed", "Schema failed"]);
+  jobs.fate = () => ["succeeds", 0];
+  await request();
+  assertEquals(world.condition("orders", "BackedUp"), "False/NeedsAdministrator");
+  jobs.fate = (kind) => [kind === "Trial" ? "killed" : "succeeds", 0];
+  await request();
+  assertEquals(world.condition("orders", "BackedUp"), "False/TrialFailed");
+  rig.configure({ verifyInterval: "0s" });
+  await world.run(SWEEP);
+  assertEquals(world.condition("orders", "BackedUp"), "True/BackedUp");
+});
+
+backupTest(
+  "a failed trial of a backup that needs the template links to the guide on updates",
+  {},
+  async (rig) => {
+    rig.bucket.listeners.push((verb, key, value) => {
+      if (verb === "write" && key.endsWith(FILES.manifest)) (value as Manifest).prerequisites = "template";
+    });
+    rig.jobs.fate = () => ["unloadable", 0];
+    rig.create();
+    await rig.world.run(SWEEP);
+    assertStringIncludes(rig.world.message("orders", "BackedUp"), "use-extensions.md#update-an-extension");
+  },
+);
+
+lossTest("a trial's finding does not change the backup that a recovery chooses", async (rig) => {
+  rig.transfers.finding = FINDING;
+  await rig.passTime(8 * DAY);
+  assertEquals(rig.world.condition("orders", "BackedUp"), "False/NeedsAdministrator");
+  await rig.lose();
+  assertEquals(rig.status().recoveryPoint, backupsIn(rig.status())!.at(-1)!.name);
 });

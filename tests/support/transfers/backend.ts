@@ -40,6 +40,8 @@ export interface Backend {
   readonly lossOracle: LossOracle;
   /** What every check and every attempt reports. */
   readonly notices: readonly string[];
+  /** What every trial finds that a restore would lack. */
+  readonly finding: string | undefined;
   /** Runs one transaction of a method on the server of the database `id`. It can fail, or take effect late. */
   step<T>(method: Method, id: string, options: CallOptions, apply: () => T): Promise<T>;
 }

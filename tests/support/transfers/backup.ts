@@ -54,6 +54,7 @@ export function trialTarget(backend: Backend, transfer: TransferRef): Target<und
         return {
           program: programOf(transfer, source, admit(backend, transfer, "target", login)),
           notices: [],
+          finding: backend.finding,
         };
       }),
     discard: restoreTarget(backend, transfer).discard,

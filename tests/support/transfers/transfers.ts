@@ -65,6 +65,7 @@ export class SimulatedTransfers implements Backend {
   readonly lossOracle: LossOracle;
   readonly jobs: SimulatedJobs;
   notices: readonly string[] = [];
+  finding: string | undefined;
   /** While a method has an entry, each of its steps fails with that error, and changes nothing. */
   readonly errors = new Map<Method, ProviderError>();
   /** The probability that a step or a request for a Job gets no response. It then takes effect late or never. */

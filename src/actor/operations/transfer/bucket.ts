@@ -172,7 +172,7 @@ export async function commitBackup(
 /** Writes what a trial's Job has found. That goes into this cluster's folder, even for a previous cluster's backup. */
 export async function commitTrial(
   run: OperationRun,
-  { source, trial: kind = "Schema" }: OpenTransfer,
+  { source, trial: kind = "Schema", finding }: OpenTransfer,
   job: JobState | undefined,
 ): Promise<void> {
   const { env, stores, signal } = run;
@@ -181,6 +181,7 @@ export async function commitTrial(
   const trial: Trial = {
     time: new Date(env.clock.now()).toISOString(),
     kind,
+    finding: finding && oneLine(finding),
     ...(job.phase === "Failed" &&
       { error: oneLine(sentence(withoutUnsafe(job.message ?? "The load failed"))) }),
   };

@@ -109,10 +109,7 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
     restorePoints: withPoints(object.status, { replaced: replacedStatus(object, database?.transfers) }),
   };
   const origin = { copiedFrom: dataTime ? { time: dataTime } : undefined, internal: { copySource: source } };
-  const change = {
-    ...cleaningUp,
-    notices: [...commitNotices(transfer, database), ...transfer.notices ?? []],
-  };
+  const change = { ...cleaningUp, notices: noticesAfterCommit(transfer, database) };
   await advance(run, transfer, change, kind === "Copy" ? mergeStatus(status, origin) : status);
 
   if (hasMoved) stores.cache.putClones([]);
@@ -121,10 +118,10 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   if (hasMoved) env.requestPoll();
 }
 
-/** Returns what the transfer's commit has left in the database's record for the result to say. */
-function commitNotices({ request }: OpenTransfer, database: Database | undefined): string[] {
+/** Returns the transfer's notices, after any that its commit has left in the database's record. */
+function noticesAfterCommit({ request, notices = [] }: OpenTransfer, database: Database | undefined) {
   const last = database?.transfers?.last;
-  return last?.request === request && last.notice !== undefined ? [last.notice] : [];
+  return last?.request === request && last.notice !== undefined ? [last.notice, ...notices] : notices;
 }
 
 /** Returns the notes that tie a moved import to its backups and its manifest, even if the new server is already lost. */

@@ -75,11 +75,12 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
     return void await failAttempt(run, transfer, failure, message);
   }
 
-  const { program, notices, sourceBytes } = prepared;
+  const { program, notices, sourceBytes, finding } = prepared;
   await advance(run, transfer, {
     phase: program === undefined ? "Committing" : "Starting",
     notices,
     sourceBytes,
+    finding,
   });
 }
 

@@ -63,7 +63,7 @@ export function lasting({ stores }: OperationRun, transfer: OpenTransfer): Accep
     "sameTransfer",
     current?.request === request && current.attempt === attempt && current.phase === transfer.phase,
   );
-  const { time, trial } = current;
+  const { time, trial, finding } = current;
   return {
     kind,
     request,
@@ -77,6 +77,7 @@ export function lasting({ stores }: OperationRun, transfer: OpenTransfer): Accep
     dataTime,
     backup,
     trial,
+    finding,
   };
 }
 

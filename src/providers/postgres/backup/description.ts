@@ -33,6 +33,9 @@ const extension = z.object({
   requires: list(name, 100),
   tables: list(text),
   hasRows: z.boolean(),
+  checksum: text.nullish(),
+  isFillable: z.boolean().optional(),
+  isOwn: z.boolean().optional(),
   isOptional: z.boolean(),
 }).refine(({ name, isOptional }) => !isOptional || OPTIONAL_EXTENSIONS.includes(name));
 

@@ -7,7 +7,7 @@ import type { LoadBlocker, LoadRequest } from "../../capabilities/transfers.ts";
 import type { Source, TransferRef } from "../../provider.ts";
 import { knownUsersIn } from "../../sql/logins.ts";
 import type { Description } from "../dump/description.ts";
-import { listed } from "../dump/fidelity.ts";
+import { listed, unfillableProblem } from "../dump/fidelity.ts";
 import { requireSameOwners } from "../dump/limited_objects.ts";
 import { type Connection, STREAM } from "../dump/program.ts";
 import { type Blueprint, readBlueprint } from "../move/source.ts";
@@ -73,6 +73,11 @@ async function blockerOf(step: Step, description: Description): Promise<LoadBloc
   if (description.privileged.length > 0) {
     return { message: loadByHand(description), needsAdministrator: true };
   }
+  // The operator cannot look into a template. One that gave the database its extension can give it to a load too.
+  const { template = "template0" } = step.server.parameters;
+  const unsupplied = description.contents.extensions.filter(({ isOwn }) => isOwn || template === "template0");
+  const unfillable = unfillableProblem(unsupplied, description.contents);
+  if (unfillable !== undefined) return { message: unfillable, needsAdministrator: true };
   const message = await knownExtensionProblem(step, description);
   return message === undefined ? undefined : { message, needsAdministrator: false };
 }

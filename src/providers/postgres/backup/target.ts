@@ -9,6 +9,8 @@
 import type { TrialKind } from "../../../api/backups.ts";
 import { ProviderError, type Target, type TemporaryLogin, type TransferRef } from "../../provider.ts";
 import { newSiblingName } from "../catalog/siblings.ts";
+import { TABLES_GUIDE } from "../dump/extension_rows.ts";
+import { listed } from "../dump/fidelity.ts";
 import { backupProgram, copyProgram } from "../dump/program.ts";
 import { grantConnect } from "../statements.ts";
 import { requireLoadable } from "../transfer/checks.ts";
@@ -92,7 +94,7 @@ async function prepareTrial(
 
   await removeStaging(step, found);
   const name = newSiblingName(found.row, "staging");
-  const { notices, ...plan } = await makeStaging(step, found, name, source);
+  const { notices, incomplete, ...plan } = await makeStaging(step, found, name, source);
 
   const connect = grantConnect(found.owner, name, copyLoginName(found.key, FILLER));
   const target = await admit(step, { ...found, name }, FILLER, login, connect);
@@ -100,7 +102,9 @@ async function prepareTrial(
     { ...plan, source: source.connection, target, trial },
     server.parameters.jobImage,
   );
-  return { program, notices };
+  const finding = `A restore can lack rows of the extension ${listed(incomplete)}, or fail. ` +
+    `Ask an administrator to follow ${TABLES_GUIDE}.`;
+  return { program, notices, finding: incomplete.length > 0 ? finding : undefined };
 }
 
 async function discardTrial(step: Step): Promise<void> {

@@ -18,6 +18,7 @@ import { REPAIR_GUIDE } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { askToInstall } from "../catalog/template.ts";
 import { IS_CREATED } from "../usernames.ts";
+import { HAS_ROWS, IS_FILLABLE, LACKS_READ_GRANT, ROWS_CHECKSUM, TABLES_GUIDE } from "./extension_rows.ts";
 import { GRANTS } from "./grants.ts";
 import type { Session } from "../session.ts";
 import { identifier } from "../statements.ts";
@@ -59,6 +60,10 @@ export const UNREADABLE_GUIDE = `${REPAIR_GUIDE}#the-owner-cannot-read-everythin
 
 /** What prevents a complete dump. */
 const REFUSALS: readonly Finding[] = [[
+  `SELECT extname FROM pg_extension WHERE ${LACKS_READ_GRANT}`,
+  (names) =>
+    `The source's owner cannot read the tables of the extension ${names}. Ask an administrator to follow ${TABLES_GUIDE}.`,
+], [
   `SELECT oid::regclass::text FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
     AND NOT (has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE'))
   UNION ALL SELECT 'large object ' || oid FROM ${HIDDEN_LARGE_OBJECTS} AND NOT ${
@@ -150,6 +155,12 @@ interface Extension {
   readonly tables: readonly string[];
   /** Whether those tables have rows to dump. */
   readonly hasRows: boolean;
+  /** A checksum of those rows, unless the tables are too large. An older backup lacks this field and the next two. */
+  readonly checksum?: string | null | undefined;
+  /** Whether the owner can fill those tables. */
+  readonly isFillable?: boolean | undefined;
+  /** Whether the owner installed it, so that it came from neither a template nor an administrator. */
+  readonly isOwn?: boolean | undefined;
   /** Whether it only monitors the database, and nothing depends on it. A target can do without it. */
   readonly isOptional: boolean;
 }
@@ -164,7 +175,10 @@ export interface Contents {
   readonly extensions: readonly Extension[];
   /** Whether a schema has the name of the database's owner. */
   readonly hasOwnerSchema: boolean;
-  /** The schemas that hold extensions, and `public`. `open` is whether `PUBLIC` can use one. `comment` is a hash. */
+  /**
+   * `public`, the schemas that hold extensions, and those of other roles, such as one that an extension's script has
+   * made. `open` is whether `PUBLIC` can use one. `comment` is a hash.
+   */
   readonly schemas: readonly { name: string; owned: boolean; open: boolean; comment: string | null }[];
   /** The default version of each extension that the owner can install. */
   readonly trusted: Readonly<Record<string, string>>;
@@ -180,12 +194,6 @@ const IS_OPTIONAL =
     UNION SELECT classid, objid FROM parts JOIN pg_depend ON (refclassid, refobjid) = (catalog, id) WHERE deptype IN ('e', 'i'))
   SELECT FROM parts JOIN pg_depend ON (refclassid, refobjid) = (catalog, id) WHERE (classid, objid) NOT IN (TABLE parts)
 ) ELSE false END`;
-
-/** SQL for {@linkcode Extension.hasRows}, in a query of `pg_extension`. */
-const HAS_ROWS =
-  `EXISTS (SELECT FROM unnest(extconfig, extcondition) t (id, condition) JOIN pg_class c ON c.oid = id
-  WHERE CASE WHEN relkind = 'r' AND has_table_privilege(id, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE')
-    THEN query_to_xml(format('SELECT 1 FROM %s %s LIMIT 1', id::regclass, condition), false, true, '')::text <> '' END)`;
 
 /** Selects what keeps the database from being {@linkcode Contents.empty}. */
 export const OWN_OBJECTS = `SELECT tableoid, oid, relnamespace FROM ${RELATIONS} AND relkind <> 'i'
@@ -204,13 +212,15 @@ const CONTENTS = `SELECT pg_database_size(oid)::float8 AS bytes, pg_encoding_to_
       'requires', array(SELECT r.extname FROM pg_depend JOIN pg_extension r ON (refclassid, refobjid) = (r.tableoid, r.oid)
         WHERE (classid, objid) = (e.tableoid, e.oid)),
       'isOptional', ${IS_OPTIONAL},
-      'hasRows', ${HAS_ROWS})
+      'hasRows', ${HAS_ROWS}, 'checksum', ${ROWS_CHECKSUM}, 'isFillable', ${IS_FILLABLE},
+      'isOwn', pg_has_role(extowner, 'USAGE'))
     FROM pg_extension e JOIN pg_namespace n ON n.oid = extnamespace ORDER BY extname) AS extensions,
   EXISTS (SELECT FROM pg_namespace WHERE nspname = pg_get_userbyid(datdba)) AS "hasOwnerSchema",
   array(SELECT json_build_object('name', nspname, 'owned', pg_has_role(nspowner, 'USAGE'),
       'open', has_schema_privilege('public', oid, 'USAGE'),
       'comment', encode(sha256(convert_to(obj_description(oid, 'pg_namespace'), 'UTF8')), 'hex'))
-    FROM pg_namespace WHERE nspname = 'public' OR oid IN (SELECT extnamespace FROM pg_extension)) AS schemas,
+    FROM pg_namespace WHERE nspname = 'public' OR oid IN (SELECT extnamespace FROM pg_extension)
+      OR (oid >= 16384 AND nspname !~ '^pg_' AND nspowner <> datdba)) AS schemas,
   (SELECT coalesce(json_object_agg(name, version), '{}') FROM pg_available_extensions
     JOIN pg_available_extension_versions USING (name) WHERE version = default_version AND trusted) AS trusted
 FROM pg_database d WHERE datname = current_database()`;
@@ -242,13 +252,29 @@ export function listed(names: readonly string[]): string {
     (names.length > 3 ? " and more" : "");
 }
 
-/** Returns the extensions that the source needs, and the target neither has in the same schema nor can install. */
+/** Returns the extensions that the source needs, and the target neither has in the same schema nor can install and fill. */
 export function missingExtensions(source: Contents, target: Contents): Contents["extensions"] {
-  return source.extensions.filter(({ name, schema, isOptional }) => {
+  return source.extensions.filter(({ name, schema, isOptional, isFillable = true }) => {
     if (isOptional) return false;
     const present = target.extensions.find((each) => each.name === name);
-    return present === undefined ? !Object.hasOwn(target.trusted, name) : present.schema !== schema;
+    if (present !== undefined) return present.schema !== schema;
+    return !Object.hasOwn(target.trusted, name) || !isFillable;
   });
+}
+
+/** Returns the cause and the way forward if the owner could install some of the `missing` extensions, but not fill them. */
+export function unfillableProblem(
+  missing: Contents["extensions"],
+  { trusted }: Contents,
+): string | undefined {
+  const unfillable = missing.filter(({ name, isFillable }) =>
+    Object.hasOwn(trusted, name) && isFillable === false
+  );
+  if (unfillable.length === 0) return undefined;
+  return `Only an administrator can fill the tables of the extension ${
+    listed(unfillable.map(({ name }) => name))
+  }. ` +
+    `See ${TABLES_GUIDE}.`;
 }
 
 /** Returns the source's optional extensions that the target neither has nor can install. */
@@ -304,20 +330,33 @@ export function installAdvice(
 
 const USE_TEMPLATE = "With them in the class's template, copies and restores need no administrator.";
 
+/** What {@linkcode compare} has found. */
+export interface Comparison extends Differences {
+  /** The entries of the dump that the load leaves out. */
+  readonly skip: readonly string[];
+  /** The extensions of which the target can lack rows after the load. */
+  readonly incomplete: readonly string[];
+}
+
 /** Returns how to restore a source into the empty target. Throws `rejected` if the target cannot hold it. */
 export function compare(
   source: Contents,
   target: Contents,
   { name: database }: CatalogEntry,
   noun: Noun,
-  aboutTemplate = USE_TEMPLATE,
-): { readonly skip: readonly string[] } & Differences {
+  { aboutTemplate = USE_TEMPLATE, sameNamespace = true }: {
+    aboutTemplate?: string | undefined;
+    sameNamespace?: boolean;
+  } = {},
+): Comparison {
   const where = `in database ${printable(database)}`;
-  if (missingExtensions(source, target).length > 0) {
+  const missing = missingExtensions(source, target);
+  if (missing.length > 0) {
     const cause = `The owner cannot install the source's extensions. ${aboutTemplate}`;
-    throw cannotCopy(installAdvice(cause, where, source, target));
+    throw cannotCopy(unfillableProblem(missing, target) ?? installAdvice(cause, where, source, target));
   }
 
+  const incomplete: string[] = [];
   const skip: string[] = [];
   const notices = (["encoding", "locale"] as const).filter((key) => source[key] !== target[key])
     .map((key) => `The ${noun} has the ${key} ${target[key]}, and its source has ${source[key]}.`);
@@ -335,20 +374,24 @@ export function compare(
     return installAdvice(cause, `afterward, ${where}, if you need it`, source, target, [extension]);
   }));
 
-  for (
-    const { name, version, tables, hasRows } of source.extensions.filter((each) => !omitted.includes(each))
-  ) {
+  for (const extension of source.extensions.filter((each) => !omitted.includes(each))) {
+    const { name, version, tables } = extension;
     const present = target.extensions.find((each) => each.name === name);
     const gets = present?.version ?? target.trusted[name];
     if (gets !== version) {
       notices.push(`The ${noun} has version ${gets} of ${name}, and its source has ${version}.`);
     }
     if (present === undefined) continue;
-    // The owner can neither comment on an administrator's extension nor fill its tables.
+    // The owner cannot comment on an administrator's extension.
     skip.push(`COMMENT - EXTENSION ${/^[a-z_][a-z0-9_]*$/.test(name) ? name : identifier(name)}`);
+    // The rows can hold keys that no scrub expects, so another namespace never gets them.
+    if (sameNamespace && takesRows(present, extension)) continue;
     skip.push(...tables.flatMap((table) => [`TABLE DATA ${table}`, `SEQUENCE SET ${table}`]));
-    if (hasRows) {
-      notices.push(`Your changes to the tables of the extension ${name} were not copied.`);
+    if (lacksRows(present, extension)) {
+      incomplete.push(name);
+      notices.push(
+        `Your changes to the tables of the extension ${name} were not copied. See ${TABLES_GUIDE}.`,
+      );
     }
   }
 
@@ -356,7 +399,16 @@ export function compare(
   for (const { name, owned } of target.schemas) {
     skip.push(`SCHEMA - ${name}`, ...(owned ? [] : [`COMMENT - SCHEMA ${name}`]));
   }
-  return { skip, notices: [...notices, ...schemaNotices(source, target, noun)] };
+  return { skip, incomplete, notices: [...notices, ...schemaNotices(source, target, noun)] };
+}
+
+/** The columns can differ between versions, and rows that are there already could collide with the source's. */
+function takesRows(target: Extension, source: Extension): boolean {
+  return target.isFillable === true && !target.hasRows && target.version === source.version;
+}
+
+function lacksRows(target: Extension, { hasRows, checksum }: Extension): boolean {
+  return hasRows && (!checksum || checksum !== target.checksum);
 }
 
 /** Describes how the schemas that an administrator owns in the target differ from the source's. */

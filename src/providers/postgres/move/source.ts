@@ -167,7 +167,8 @@ function digestOf({ record, globals, settings, contents, sharing, forcing }: Blu
     lasting,
     { ...globals, roles },
     settings,
-    contents.extensions,
+    // A busy table of an extension must not keep the move from starting. See `requireAllRows`.
+    contents.extensions.map((each) => ({ ...each, checksum: undefined })),
     mentioned,
     sharing.publications,
     forcing,

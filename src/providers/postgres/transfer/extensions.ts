@@ -10,7 +10,13 @@ import { shortChecksum } from "../../../util/checksum.ts";
 import { printable } from "../../classify.ts";
 import { collationProblem, EXTENSIONS_GUIDE } from "../catalog/template.ts";
 import type { Description, LocaleOptions } from "../dump/description.ts";
-import { type Contents, installAdvice, listed, missingExtensions } from "../dump/fidelity.ts";
+import {
+  type Contents,
+  installAdvice,
+  listed,
+  missingExtensions,
+  unfillableProblem,
+} from "../dump/fidelity.ts";
 import { readLocale } from "./locale.ts";
 import type { Step } from "./step.ts";
 
@@ -21,6 +27,8 @@ const USE_MATCHING_TEMPLATE =
 export function extensionProblem({ server }: Step, source: Contents, target: Contents): string | undefined {
   const missing = missingExtensions(source, target);
   if (missing.length === 0) return undefined;
+  const unfillable = unfillableProblem(missing, target);
+  if (unfillable !== undefined) return unfillable;
   const misplaced = missing.filter(({ name }) => target.extensions.some((each) => each.name === name));
   if (misplaced.length > 0) {
     // Do not advise changing the template, because other databases' backups may need it as it is.
@@ -78,7 +86,10 @@ export async function knownExtensionProblem(
 /** Selects a number that changes when an object is created or dropped in database $1. It needs no access to that. */
 const WRITES = "SELECT tup_inserted + tup_deleted AS writes FROM pg_stat_database WHERE datname = $1";
 
-/** Returns a checksum of the template's name, its changes and the extensions that must come from it, if any must. */
+/**
+ * Returns a checksum of the template's name, its changes and the extensions that must come from it, if any must. It also
+ * changes with an extension's first rows.
+ */
 export async function templateChecksum(
   { server, session }: Step,
   contents: Contents,
@@ -88,5 +99,8 @@ export async function templateChecksum(
     { name, schema },
   ) => [name, schema]);
   if (needed.length === 0) return undefined;
-  return shortChecksum(JSON.stringify([template, needed, ...await session.query(WRITES, [template])]));
+  const withRows = contents.extensions.filter(({ hasRows }) => hasRows).map(({ name }) => name);
+  return shortChecksum(
+    JSON.stringify([template, needed, ...await session.query(WRITES, [template]), ...withRows]),
+  );
 }
