@@ -17,7 +17,6 @@ import {
 } from "../../api/transfer.ts";
 import { parseTransferRequest, type TransferRequest } from "../../api/transfer_request.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
-import type { View } from "../view.ts";
 
 /** How long a request can wait to be accepted, and a filled target to be committed, in milliseconds. */
 export const REQUEST_EXPIRY_MS = 300_000;
@@ -47,7 +46,7 @@ export const COMMIT_PATIENCE_MS = 60_000;
 const OUTAGE_PATIENCE_MS = 60_000;
 
 /** Returns when that wait ends, in monotonic milliseconds. It counts from the last change of any server of the class. */
-export function outagePatienceEndsAt({ serversChangedAt = LONG_AGO }: View): number {
+export function outagePatienceEndsAt(serversChangedAt = LONG_AGO): number {
   return serversChangedAt + OUTAGE_PATIENCE_MS;
 }
 

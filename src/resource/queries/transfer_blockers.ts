@@ -176,7 +176,7 @@ export function outageWaitEndsAt(ctx: Context): number {
   if (awaitsRecovery(ctx)) return NOW; // A lost server is not expected back.
   const outage = serverProblem(ctx);
   const isSuspendedByOutage = outage !== undefined && equal(suspensionOf(ctx), outage);
-  return isSuspendedByOutage ? outagePatienceEndsAt(ctx.view) : NOW;
+  return isSuspendedByOutage ? outagePatienceEndsAt(ctx.view.serversChangedAt) : NOW;
 }
 
 /**
