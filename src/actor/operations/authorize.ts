@@ -12,14 +12,18 @@ import { type Database, isLeftBehind } from "../../providers/provider.ts";
 import { freshStartAdvice, otherTenant } from "../../resource/conditions/predecessors.ts";
 import type { Context } from "../../resource/context.ts";
 import { isGranted, matchesSelector } from "../../resource/model/access.ts";
+import { expectedPredecessors } from "../../resource/model/choice.ts";
 import { isReleased, isRetained } from "../../resource/model/database.ts";
 import { isOriginal, isSuccessor } from "../../resource/model/ownership.ts";
 import { hasFinalizer } from "../../resource/model/resource.ts";
+import { requestedClass } from "../../resource/model/spec.ts";
 import { tenancyOf } from "../../resource/model/tenancy.ts";
+import { situationOf } from "../../resource/queries/choice.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import type { View } from "../../resource/view.ts";
 import { quote } from "../../util/text.ts";
 import type { OperationEnv, OperationRun } from "../env.ts";
+import { precondition } from "../preconditions.ts";
 import { accessRefused, isUnambiguous } from "./grants.ts";
 
 /**
@@ -64,6 +68,24 @@ export async function checkNamespaceSelector(
 ): Promise<void> {
   const selector = env.view(object.metadata.uid).class.allowed?.namespaceSelector;
   if (selector !== undefined) await authorizeNamespace(env, object, signal);
+}
+
+/**
+ * A re-created resource without a class name returns to the class that keeps its earlier database. Checks that
+ * this class still allows the resource's namespace.
+ */
+export async function checkClassIfRecreated({ env, stores, ctx, signal }: OperationRun): Promise<void> {
+  const { object, view } = ctx;
+  if (requestedClass(object) !== undefined || expectedPredecessors(situationOf(ctx)).length === 0) return;
+  const { uid, labels } = await env.readNamespace(object.metadata.namespace, { signal });
+  stores.resource.putNamespaceUid(uid);
+  precondition("classUnchanged", env.classOf(stores.resource.object) === view.class.name);
+  if (matchesSelector(view.class.allowed?.namespaceSelector ?? {}, labels)) return;
+  throw notReturned(
+    stores.context(),
+    `The database of an earlier resource is in class ${quote(view.class.name)}, which does not allow this ` +
+      "namespace. Ask an administrator for access, which the class's spec.allowed.namespaceSelector controls.",
+  );
 }
 
 /**

@@ -7,7 +7,8 @@
  * @module
  */
 import type { ProviderClient } from "../../account/calls/client.ts";
-import { TAG } from "../../api/constants.ts";
+import { ANNOTATION, TAG } from "../../api/constants.ts";
+import { startedCopyRequest } from "../../api/copy_request.ts";
 import { pointsByPlace } from "../../api/listed_points.ts";
 import { backupIdOf } from "../../api/point_names.ts";
 import {
@@ -23,6 +24,7 @@ import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema
 import type { TransferSource } from "../../api/transfer.ts";
 import type { Backup } from "../../backups/manifest.ts";
 import type { Jobs } from "../../kube/jobs_port.ts";
+import * as patches from "../../kube/patches.ts";
 import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
 import { type Database, ProviderError, type Snapshot } from "../../providers/provider.ts";
 import { UNRESOLVED_CLASS } from "../../resource/model/class.ts";
@@ -215,4 +217,16 @@ export function findResource(
     if (error instanceof KubeError && ["notFound", "forbidden"].includes(error.kind)) return undefined;
     throw error;
   });
+}
+
+/** If `kubectl edb copy` has made the resource, returns the patch that ties that request to it. See `api/copy_request.ts`. */
+export function claimCopyIfRequested(object: ExternalDatabase) {
+  const started = startedCopyRequest(object);
+  if (started === undefined) return [];
+  const patch = patches.annotate(object.metadata, ANNOTATION.copyRequest, started);
+  if (patch !== undefined) return patch;
+  throw new OperationError(
+    "rejected",
+    "The annotations are too large to record the copy. Remove one of them",
+  );
 }

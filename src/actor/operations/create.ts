@@ -52,33 +52,76 @@ import { accountOf } from "./database_id.ts";
 import { checkOrigin, type Origin } from "./origin.ts";
 import { recordForeignSkips } from "./skips.ts";
 
-/** Time after which a pending create is reported in the status, in milliseconds. */
-const SLOW_MS = 1_000;
-
-/** Verifies that no earlier request created the database, then creates or restores it. */
+/** Verifies that no earlier request created the database, then creates it. The statechart records its ID next. */
 export async function create(run: OperationRun): Promise<void> {
   const { ctx } = run;
   const authorized = await authorizeCreate(run);
-  const { origin } = authorized;
-
   // The operator never sends a create request before it adds the finalizer. If this process just added the
   // finalizer to a new resource, no database can exist yet, so the search for one can be skipped.
   const provenNew = ctx.view.now - ctx.log.provenNewAt <= MAX_READ_AGE_MS;
 
-  const createOnce = async (mutation: Mutation, record: Placement["record"]) => {
-    const password = await initialPassword(run, origin);
+  await whileWanted(run, authorized, async (mutation, recordServer) => {
+    const password = await initialPassword(run, authorized.origin);
     if (!provenNew) await checkEarlierCreates(run);
-    const database = await sendCreate(run, mutation, completeRequest(run, authorized, password), record);
+    const request = completeRequest(run, authorized, password);
+    const database = await sendCreate(run, mutation, request, recordServer);
     markPasswordApplied(run, database.id, password);
     await rememberAccountIfRemoved(run, database.id);
-  };
+  });
+}
 
-  const isWanted = (ctx: Context) => mayCreate(ctx) && (origin?.isAuthorized(ctx.view) ?? true);
-  const options = { priority: "create", isWanted, readAt: ctx.log.provenNewAt } as const;
-  await reportIfSlow(
-    run,
-    (record) => guardedMutation(run, options, (mutation) => createOnce(mutation, record)),
-  );
+/** Returns the tags that say which resource owns a database. The UID is what a later search looks for. */
+export function tagsOf(
+  object: ExternalDatabase,
+  clusterId: string,
+  namespaceUid: string,
+): Record<string, string> {
+  const { uid, namespace, name } = object.metadata;
+  return {
+    [TAG.crName]: name,
+    [TAG.uid]: uid,
+    [TAG.namespace]: namespace,
+    [TAG.namespaceUid]: namespaceUid,
+    ...(object.class && { [TAG.className]: object.class.name }),
+    [TAG.cluster]: clusterId,
+    [TAG.incarnation]: String(incarnationOf(object)),
+    [TAG.managedBy]: OPERATOR_NAME,
+  };
+}
+
+/**
+ * Builds the create request. Deletion protection is enabled later, because a protected database that fails to
+ * provision could be neither unprotected nor replaced.
+ */
+export function createRequestOf(
+  object: ExternalDatabase,
+  clusterId: string,
+  namespaceUid: string,
+  hasUndelete = false,
+) {
+  const policies = policiesTag(object, hasUndelete);
+  const copyRequest = copyRequestOf(object);
+  const spec = desiredSpec(object);
+  const { engine, version, sizeGb, databaseName, username, extensions, tags: userTags, restoreFrom } = spec;
+  return {
+    name: object.metadata.name,
+    engine: canonicalEngine(engine),
+    version,
+    sizeGb,
+    ...(databaseName === undefined ? {} : { databaseName }),
+    ...(username === undefined ? {} : { username }),
+    ...(extensions === undefined ? {} : { extensions }),
+    ...requestSettings(spec),
+    ...(spec.users && { users: spec.users }),
+    ...(userTags && { userTags }),
+    tags: {
+      ...tagsOf(object, clusterId, namespaceUid),
+      ...(policies && { [TAG.policies]: policies }),
+      ...(restoreFrom && { [TAG.restoredFrom]: originOf(restoreFrom) }),
+      ...(copyRequest && { [TAG.copyRequest]: copyRequest.id }),
+    },
+    clientToken: clientToken(object),
+  };
 }
 
 /**
@@ -122,6 +165,17 @@ async function authorizeCreate(run: OperationRun): Promise<AuthorizedCreate> {
   const origin = await checkOrigin(run, namespace);
   await recordForeignSkips(run, namespace.uid);
   return { namespaceUid: namespace.uid, origin };
+}
+
+/** Runs `work`, whose requests are sent only while the statechart would still start this create. */
+function whileWanted(
+  run: OperationRun,
+  { origin }: AuthorizedCreate,
+  work: (mutation: Mutation, recordServer: Placement["record"]) => Promise<void>,
+): Promise<void> {
+  const isWanted = (ctx: Context) => mayCreate(ctx) && (origin?.isAuthorized(ctx.view) ?? true);
+  const options = { priority: "create", isWanted, readAt: run.ctx.log.provenNewAt } as const;
+  return reportIfSlow(run, (record) => guardedMutation(run, options, (mutation) => work(mutation, record)));
 }
 
 /** Reads the password for the request. A restored or copied database gets its password later, once it is available. */
@@ -205,6 +259,9 @@ function rememberAccount({ env, stores }: OperationRun): void {
   env.requestAccountCheck();
 }
 
+/** Time after which a pending create is reported in the status, in milliseconds. */
+const SLOW_MS = 1_000;
+
 /**
  * Runs the create. If it takes more than a second, reports in the status that the request is in progress.
  *
@@ -245,58 +302,4 @@ async function reportIfSlow(
     env.clock.clearTimeout(timer);
     await writing;
   }
-}
-
-/** Returns the ownership tags for a resource's database. */
-export function tagsOf(
-  object: ExternalDatabase,
-  clusterId: string,
-  namespaceUid: string,
-): Record<string, string> {
-  const { uid, namespace, name } = object.metadata;
-  return {
-    [TAG.crName]: name,
-    [TAG.uid]: uid,
-    [TAG.namespace]: namespace,
-    [TAG.namespaceUid]: namespaceUid,
-    ...(object.class && { [TAG.className]: object.class.name }),
-    [TAG.cluster]: clusterId,
-    [TAG.incarnation]: String(incarnationOf(object)),
-    [TAG.managedBy]: OPERATOR_NAME,
-  };
-}
-
-/**
- * Builds the create request. Deletion protection is enabled later, because a protected database that fails to
- * provision could be neither unprotected nor replaced.
- */
-export function createRequestOf(
-  object: ExternalDatabase,
-  clusterId: string,
-  namespaceUid: string,
-  hasUndelete = false,
-) {
-  const policies = policiesTag(object, hasUndelete);
-  const copyRequest = copyRequestOf(object);
-  const spec = desiredSpec(object);
-  const { engine, version, sizeGb, databaseName, username, extensions, tags: userTags, restoreFrom } = spec;
-  return {
-    name: object.metadata.name,
-    engine: canonicalEngine(engine),
-    version,
-    sizeGb,
-    ...(databaseName === undefined ? {} : { databaseName }),
-    ...(username === undefined ? {} : { username }),
-    ...(extensions === undefined ? {} : { extensions }),
-    ...requestSettings(spec),
-    ...(spec.users && { users: spec.users }),
-    ...(userTags && { userTags }),
-    tags: {
-      ...tagsOf(object, clusterId, namespaceUid),
-      ...(policies && { [TAG.policies]: policies }),
-      ...(restoreFrom && { [TAG.restoredFrom]: originOf(restoreFrom) }),
-      ...(copyRequest && { [TAG.copyRequest]: copyRequest.id }),
-    },
-    clientToken: clientToken(object),
-  };
 }

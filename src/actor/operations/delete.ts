@@ -8,6 +8,7 @@
 import { databaseAsHolder, resourceAsHolder } from "../../account/databases/left_behind.ts";
 import { parseDuration } from "../../api/duration.ts";
 import { erasesReplaced } from "../../api/replaced_window.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
 import { type Database, ProviderError } from "../../providers/provider.ts";
 import type { Context } from "../../resource/context.ts";
 import { promisedSeconds } from "../../resource/model/replaced.ts";
@@ -37,6 +38,45 @@ import { emit } from "../status/events.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { setRetained } from "./retain.ts";
 
+/** Deletes the database of a terminating resource. The statechart removes the finalizer once a read finds it gone. */
+export function deleteDatabase(run: OperationRun): Promise<void> {
+  const { env, stores } = run;
+  return unlessCrdIsDeleted(run, mayDelete, async (mutation, database) => {
+    const leftBehind = await readLeftBehindByMoves(run, database);
+    const ctx = stores.context();
+    const { object } = ctx;
+    if (mustMarkBackups(ctx)) await env.backups.markEnded(database, run.signal);
+    if (mustLiftProtection(object, database)) {
+      await mutation.update(database.id, { deletionProtection: false });
+    }
+    if (leftUnrecordedCreate(ctx)) logUnrecorded(run, database.id);
+
+    const snapshot = snapshotOf(object, database);
+    const isAllowed = (now: Context) =>
+      env.crd.isEstablished && snapshotOf(now.object, database) === snapshot;
+    // The old databases of moves go first, because nothing leads to them once the live database is gone.
+    for (const old of leftBehind) await mutation.purgeLeftBehind(old, isAllowed);
+    const request = { finalSnapshot: snapshot, erasesReplaced: erasesReplaced(object) };
+    await mutation.delete(database.id, request, isAllowed);
+    reportDelete(run, database.id, snapshot);
+  });
+}
+
+/** Takes the place of a delete: disables the database's logins, and keeps its data for the recovery window. */
+export function lock(run: OperationRun): Promise<void> {
+  const { env, stores, ctx } = run;
+  return unlessCrdIsDeleted(run, mayLock, async (mutation, database) => {
+    // `setRetained` corrects the tags, and the statechart then runs this operation again.
+    if (hasOutdatedTags(ctx, database)) return await setRetained(mutation, database, false);
+
+    // The purge also drops replaced data, so a short window must not end the time in which a restore can be undone.
+    const ownSeconds = parseDuration(recoveryWindowOf(stores.context().object)) / 1_000;
+    const windowSeconds = Math.max(ownSeconds, promisedSeconds(database, stores.context().view.leftBehind));
+    const locked = await mutation.lock(database.id, windowSeconds, () => env.crd.isEstablished);
+    warnIfLoginsKeepAccess(run, locked);
+  });
+}
+
 /**
  * Before a delete is sent, writes the database's ID and the name of any final snapshot to the status. After a crash,
  * the missing database would otherwise seem dropped by someone else.
@@ -51,68 +91,14 @@ export function recordIntent(run: OperationRun): Promise<void> {
   });
 }
 
-/** Deletes the database of a terminating resource. */
-export function deleteDatabase(run: OperationRun): Promise<void> {
-  const { env, stores } = run;
-  return unlessCrdIsDeleted(run, mayDelete, async (mutation, database) => {
-    // Check the database's previous servers first. One may still hold the data that lets a user undo a restore.
-    // In that case, `mayDelete` becomes false, and the statechart locks the database instead of dropping it.
-    const holder = resourceAsHolder(run.ctx.object) ?? databaseAsHolder(database);
-    const leftBehind = await env.readLeftBehind(database, holder, { priority: "urgent", context: run.call });
-    const ctx = stores.context();
-    const { object } = ctx;
-
-    // Record the drop in the bucket, or the last backups would never expire. If the bucket fails, the statechart locks
-    // the database instead, and the purger waits for the bucket.
-    if (mayDelete(ctx) && everAvailable(ctx) && !awaitsEndMarker(ctx)) {
-      await env.backups.markEnded(database, run.signal);
-    }
-
-    // Only an explicit `false` lifts the protection. If the field is unset, protection enabled at the provider holds.
-    if (
-      database.configuration?.deletionProtection && specOf(object).deletionProtection === false &&
-      database.state === "Available"
-    ) {
-      await mutation.update(database.id, { deletionProtection: false });
-    }
-
-    if (leftUnrecordedCreate(ctx)) logUnrecorded(run, database.id);
-    const snapshot = snapshotOf(object, database);
-    const isAllowed = (now: Context) =>
-      env.crd.isEstablished && snapshotOf(now.object, database) === snapshot;
-    // The old databases of moves go first, because nothing leads to them once the live database is gone.
-    for (const old of leftBehind) await mutation.purgeLeftBehind(old, isAllowed);
-    const request = { finalSnapshot: snapshot, erasesReplaced: erasesReplaced(object) };
-    await mutation.delete(database.id, request, isAllowed);
-    reportDelete(run, database.id, snapshot);
-  });
-}
-
-/** Locks the database of a terminating resource for its recovery window. */
-export function lock(run: OperationRun): Promise<void> {
-  const { env, stores, ctx } = run;
-  return unlessCrdIsDeleted(run, mayLock, async (mutation, database) => {
-    // The policy was Retain earlier in this deletion. Remove the tag first, because it would prevent the purge.
-    if (isRetained(database)) return await setRetained(mutation, database, false);
-    // An undelete reads the policies from a tag, so update that tag first. `setRetained` also writes the policies.
-    if (database.state === "Available" && outdatedPolicies(ctx, database)) {
-      return await setRetained(mutation, database, false);
-    }
-
-    // The purge also drops replaced data, so a short window must not end the time in which a restore can be undone.
-    const ownSeconds = parseDuration(recoveryWindowOf(stores.context().object)) / 1_000;
-    const windowSeconds = Math.max(ownSeconds, promisedSeconds(database, stores.context().view.leftBehind));
-    const locked = await mutation.lock(database.id, windowSeconds, () => env.crd.isEstablished);
-    const others = locked.lock?.otherLogins ?? [];
-    if (others.length === 0) return;
-    emit(env, ctx.object, {
-      type: "Warning",
-      reason: "LoginsKeepAccess",
-      action: "Delete",
-      note: `Database ${quote(database.id)} is locked, but logins that the operator did not create keep ` +
-        `their access: ${others.map(quote).join(", ")}.` +
-        (locked.dropAdvice ? "" : " The purge waits while one of them can write or has a session."),
-    });
+/** Deletes a database that failed before it was ever available, so that it can be replaced. */
+export function discard(run: OperationRun): Promise<void> {
+  const isWanted = (ctx: Context) => !everAvailable(ctx);
+  return guardedMutation(run, { priority: "followUp", isWanted }, async (mutation) => {
+    const database = await mutation.readOwned();
+    precondition("databaseState", database.state === "Failed");
+    await mutation.delete(database.id);
+    reportDelete(run, database.id);
   });
 }
 
@@ -150,14 +136,48 @@ function unlessCrdIsDeleted(
   });
 }
 
-/** Deletes a database that failed before it was ever available, so that it can be replaced. */
-export function discard(run: OperationRun): Promise<void> {
-  const isWanted = (ctx: Context) => !everAvailable(ctx);
-  return guardedMutation(run, { priority: "followUp", isWanted }, async (mutation) => {
-    const database = await mutation.readOwned();
-    precondition("databaseState", database.state === "Failed");
-    await mutation.delete(database.id);
-    reportDelete(run, database.id);
+/**
+ * Reads the database's previous servers. One may still hold the data that lets a user undo a restore. In that case,
+ * `mayDelete` becomes false, and the statechart locks the database instead of dropping it.
+ */
+function readLeftBehindByMoves({ env, ctx, call }: OperationRun, database: Database) {
+  const holder = resourceAsHolder(ctx.object) ?? databaseAsHolder(database);
+  return env.readLeftBehind(database, holder, { priority: "urgent", context: call });
+}
+
+/**
+ * The bucket must record the drop, or the last backups would never expire. If the bucket fails, the statechart locks
+ * the database instead, and the purger waits for the bucket.
+ */
+function mustMarkBackups(ctx: Context): boolean {
+  return mayDelete(ctx) && everAvailable(ctx) && !awaitsEndMarker(ctx);
+}
+
+/** Only an explicit `false` lifts the protection. If the field is unset, protection enabled at the provider holds. */
+function mustLiftProtection(object: ExternalDatabase, { configuration, state }: Database): boolean {
+  return configuration?.deletionProtection === true && specOf(object).deletionProtection === false &&
+    state === "Available";
+}
+
+/**
+ * If the policy was Retain earlier in this deletion, that tag would prevent the purge. An undelete reads the policies
+ * from another tag, which must be current too.
+ */
+function hasOutdatedTags(ctx: Context, database: Database): boolean {
+  return isRetained(database) ||
+    (database.state === "Available" && outdatedPolicies(ctx, database) !== undefined);
+}
+
+function warnIfLoginsKeepAccess({ env, ctx }: OperationRun, locked: Database): void {
+  const others = locked.lock?.otherLogins ?? [];
+  if (others.length === 0) return;
+  emit(env, ctx.object, {
+    type: "Warning",
+    reason: "LoginsKeepAccess",
+    action: "Delete",
+    note: `Database ${quote(locked.id)} is locked, but logins that the operator did not create keep ` +
+      `their access: ${others.map(quote).join(", ")}.` +
+      (locked.dropAdvice ? "" : " The purge waits while one of them can write or has a session."),
   });
 }
 

@@ -9,15 +9,12 @@
  *
  * @module
  */
-import { startedCopyRequest } from "../../api/copy_request.ts";
 import * as patches from "../../kube/patches.ts";
-import { ANNOTATION, PINNED_CLASS } from "../../api/constants.ts";
+import { PINNED_CLASS } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { JsonPatchOperation } from "../../kube/port.ts";
 import { no } from "../../resource/conditions/condition.ts";
 import type { Context } from "../../resource/context.ts";
-import { expectedPredecessors } from "../../resource/model/choice.ts";
-import { situationOf } from "../../resource/queries/choice.ts";
 import {
   isAbandoned,
   isAdoptionUnfinished,
@@ -26,13 +23,12 @@ import {
   leftUnrecordedCreate,
   wasNeverCreated,
 } from "../../statechart/guards/deletion.ts";
-import { matchesSelector } from "../../resource/model/access.ts";
 import { hasFinalizer, incarnationOf, isNew, isTerminating } from "../../resource/model/resource.ts";
-import { isObserveOnly, requestedClass } from "../../resource/model/spec.ts";
+import { isObserveOnly } from "../../resource/model/spec.ts";
 import { needsFinalizer } from "../../resource/queries/suspension.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import type { LogEntry } from "../../resource/stores/operation_log.ts";
-import { messageOf, quote } from "../../util/text.ts";
+import { messageOf } from "../../util/text.ts";
 import { releaseSecrets } from "../connection_secret/archive.ts";
 import { type OperationRun } from "../env.ts";
 import { precondition } from "../preconditions.ts";
@@ -40,42 +36,57 @@ import { mayHaveSucceeded, patchResource, readResource } from "../requests.ts";
 import { statusOf } from "../status/desired_status.ts";
 import { type ReleaseCause, reportFinalizerRemoved } from "../status/events.ts";
 import { StatusWriter } from "../status/status_writer.ts";
-import { checkNamespaceSelector, notReturned } from "./authorize.ts";
+import { checkClassIfRecreated, checkNamespaceSelector } from "./authorize.ts";
+import { claimCopyIfRequested } from "./copy_source.ts";
 
-/** Adds the finalizer before a database is created. The same patch pins the resource to its class. */
+/**
+ * Adds the finalizer before a database is created. The same patch pins the resource to its *class*, the
+ * ExternalDatabaseClass that names its provider.
+ */
 export async function addFinalizer(run: OperationRun): Promise<void> {
   const { env, stores, signal } = run;
   const { resource } = stores;
   // Provisioning has already started, as when someone removed the finalizer, so the class is settled.
   if (!isNew(resource.object)) return await patchFinalizer(run);
-  // The class cannot change after this patch, so check now that it allows the resource's namespace.
+
+  // The class cannot change after the patch, so check now that it allows the resource's namespace.
   const checked = env.classOf(resource.object);
-  await checkEarlierClass(run);
+  await checkClassIfRecreated(run);
   await checkNamespaceSelector(env, resource.object, signal);
-  const start = () => {
+  // The class first gets a finalizer of its own, so that it outlives the resource.
+  await env.holdClass(resource.object, () => {
     precondition("classUnchanged", env.classOf(resource.object) === checked);
     precondition("stillWanted", !isNew(resource.object) || needsFinalizer(stores.context()));
     return patchFinalizer(run);
-  };
-  await env.holdClass(resource.object, start, signal);
+  }, signal);
 }
 
-/**
- * A re-created resource without a class name returns to the class that keeps its earlier database. Checks that
- * this class still allows the resource's namespace.
- */
-async function checkEarlierClass({ env, stores, ctx, signal }: OperationRun): Promise<void> {
-  const { object, view } = ctx;
-  if (requestedClass(object) !== undefined || expectedPredecessors(situationOf(ctx)).length === 0) return;
-  const { uid, labels } = await env.readNamespace(object.metadata.namespace, { signal });
-  stores.resource.putNamespaceUid(uid);
-  precondition("classUnchanged", env.classOf(stores.resource.object) === view.class.name);
-  if (matchesSelector(view.class.allowed?.namespaceSelector ?? {}, labels)) return;
-  throw notReturned(
-    stores.context(),
-    `The database of an earlier resource is in class ${quote(view.class.name)}, which does not allow this ` +
-      "namespace. Ask an administrator for access, which the class's spec.allowed.namespaceSelector controls.",
-  );
+/** Cleans up the connection Secrets and removes the finalizer, so that Kubernetes deletes the resource. */
+export async function removeFinalizer(run: OperationRun): Promise<void> {
+  const { env, ctx, signal } = run;
+  const { object } = ctx;
+  // The resource has already vanished, so there is nothing to patch. See ../removed_resource.ts.
+  if (leftUnrecordedCreate(ctx)) return logRemoval(run, "accepted");
+
+  const cause = releaseCause(ctx);
+  const id = object.status?.providerId;
+  await releaseSecrets(env, ctx, cause, signal);
+  if (id !== undefined && cause === "deleted") env.noteDeleted(id);
+
+  const written = await patchResource(run, "patch", [
+    // If someone has just corrected `status.providerId`, the patch must fail, or that database would be an orphan.
+    ...patches.testRecordedId(object),
+    ...sameSpec(object, cause),
+    ...patches.removeFinalizer(object.metadata) ?? [],
+  ]).catch((error: unknown) => rethrowUnlessRemoved(run, error));
+  logRemoval(run, "accepted");
+
+  // A drain warns about the databases that have no resource, and only a poll counts them.
+  if (ctx.view.servers?.some(({ cordoned }) => cordoned)) env.requestPoll();
+  const note = reportFinalizerRemoved(env, object, cause, ctx);
+  if (written?.metadata.finalizers?.length && !hasFinalizer(written)) {
+    await reportOtherFinalizers(run, written, note);
+  }
 }
 
 async function patchFinalizer(run: OperationRun): Promise<void> {
@@ -92,7 +103,7 @@ async function patchFinalizer(run: OperationRun): Promise<void> {
   if (pin === undefined) await new StatusWriter(run).patch(object, { className }, { resourceVersion: true });
 
   try {
-    await patchResource(run, "patch", [...finalizer, ...pin ?? [], ...startCopyRequest(object)]);
+    await patchResource(run, "patch", [...finalizer, ...pin ?? [], ...claimCopyIfRequested(object)]);
   } catch (error) {
     if (!(error instanceof OperationError && hasFinalizer(resource.object))) throw error;
     // Another operator process added the finalizer first. Wait in case it is creating the database.
@@ -102,80 +113,6 @@ async function patchFinalizer(run: OperationRun): Promise<void> {
   // Let the create skip its search for an earlier database. The search stays necessary if another process started the
   // resource, if the finalizer was removed, or if the resource may come from a backup.
   if (resource.seenSinceNew && isNew(object) && arrivedYoung(run)) log.proveNew(env.clock.monotonic());
-}
-
-/** Returns the patch that ties the plugin's request for a copy to this resource. */
-function startCopyRequest(object: ExternalDatabase) {
-  const started = startedCopyRequest(object);
-  if (started === undefined) return [];
-  const patch = patches.annotate(object.metadata, ANNOTATION.copyRequest, started);
-  if (patch !== undefined) return patch;
-  throw new OperationError(
-    "rejected",
-    "The annotations are too large to record the copy. Remove one of them",
-  );
-}
-
-/**
- * A resource with no finalizer or status looks new. If it is older than this many milliseconds, it may
- * instead have been restored from a backup and already have a database.
- */
-const YOUNG_MS = 60_000;
-/** `creationTimestamp` is rounded down to a multiple of this many milliseconds. */
-const TIMESTAMP_STEP_MS = 1_000;
-
-/**
- * Returns whether the resource was created while this process was the leader, and first received within a
- * minute. Such a resource is unlikely to come from a backup, even if the previous process has just exited
- * because of a restore. Time spent in the reconcile queue afterward does not count.
- */
-function arrivedYoung({ env: { clock }, stores: { resource, receivedAt }, ctx }: OperationRun): boolean {
-  const ageMs = clock.now() - Date.parse(resource.object.metadata.creationTimestamp ?? "");
-  const createdAt = clock.monotonic() - ageMs;
-  return Number.isNaN(ageMs) ||
-    (createdAt + TIMESTAMP_STEP_MS > ctx.view.leaderSince && receivedAt - createdAt < YOUNG_MS);
-}
-
-/** Cleans up the connection Secrets and removes the finalizer. */
-export async function removeFinalizer(run: OperationRun): Promise<void> {
-  const { env, stores, ctx, signal } = run;
-  const { object } = ctx;
-  const incarnation = incarnationOf(object);
-  const logOutcome = (outcome: LogEntry["outcome"]) =>
-    stores.log.append({ kind: "removeFinalizer", outcome, at: env.clock.monotonic(), incarnation });
-  // The resource has already vanished, so there is nothing to patch. See ../removed_resource.ts.
-  if (leftUnrecordedCreate(ctx)) return logOutcome("accepted");
-
-  const cause = releaseCause(ctx);
-  const id = object.status?.providerId;
-  await releaseSecrets(env, ctx, cause, signal);
-  if (id !== undefined && cause === "deleted") env.noteDeleted(id);
-
-  const operations = [
-    // If someone has just corrected `status.providerId`, the patch must fail, or that database would be an orphan.
-    ...patches.testRecordedId(object),
-    ...sameSpec(object, cause),
-    ...patches.removeFinalizer(object.metadata) ?? [],
-  ];
-  const written = await patchResource(run, "patch", operations).catch(async (error: unknown) => {
-    if (!mayHaveSucceeded(error)) throw error;
-    // The patch may have succeeded despite the error. Check, so that the Event about the deletion is not
-    // lost.
-    const after = await readResource(run).catch(() => {
-      logOutcome("unknown");
-      throw error;
-    });
-    if (after !== undefined && hasFinalizer(after)) throw error;
-    return after;
-  });
-  logOutcome("accepted");
-
-  // A drain warns about the databases that have no resource, and only a poll counts them.
-  if (ctx.view.servers?.some(({ cordoned }) => cordoned)) env.requestPoll();
-  const note = reportFinalizerRemoved(env, object, cause, ctx);
-  if (written?.metadata.finalizers?.length && !hasFinalizer(written)) {
-    await writeFinalStatus(run, written, note);
-  }
 }
 
 /** Returns why the statechart is removing the finalizer. */
@@ -197,11 +134,34 @@ function sameSpec({ metadata }: ExternalDatabase, cause: ReleaseCause): JsonPatc
   return [{ op: "test", path: "/metadata/generation", value: metadata.generation }];
 }
 
+/** A patch can succeed despite an error. This reads the resource to tell, so that the Event about the deletion is not lost. */
+async function rethrowUnlessRemoved(
+  run: OperationRun,
+  error: unknown,
+): Promise<ExternalDatabase | undefined> {
+  if (!mayHaveSucceeded(error)) throw error;
+  const after = await readResource(run).catch(() => {
+    logRemoval(run, "unknown");
+    throw error;
+  });
+  if (after !== undefined && hasFinalizer(after)) throw error;
+  return after;
+}
+
+function logRemoval({ env, stores, ctx }: OperationRun, outcome: LogEntry["outcome"]): void {
+  const incarnation = incarnationOf(ctx.object);
+  stores.log.append({ kind: "removeFinalizer", outcome, at: env.clock.monotonic(), incarnation });
+}
+
 /**
  * Reports in the status that the resource now waits only for other controllers' finalizers. A failed write is
  * not retried, because the actor stops next.
  */
-async function writeFinalStatus(run: OperationRun, object: ExternalDatabase, note: string): Promise<void> {
+async function reportOtherFinalizers(
+  run: OperationRun,
+  object: ExternalDatabase,
+  note: string,
+): Promise<void> {
   const others = object.metadata.finalizers?.join(", ");
   const done = no("Deleting", `${note} Waiting for other finalizers: ${others}`);
   const status = statusOf({ ...run.ctx, object }, { state: "Finalized", ready: done, synced: done });
@@ -211,4 +171,24 @@ async function writeFinalStatus(run: OperationRun, object: ExternalDatabase, not
       error: messageOf(error),
     })
   );
+}
+
+/**
+ * A resource with no finalizer or status looks new. If it is older than this many milliseconds, it may
+ * instead have been restored from a backup and already have a database.
+ */
+const YOUNG_MS = 60_000;
+/** `creationTimestamp` is rounded down to a multiple of this many milliseconds. */
+const TIMESTAMP_STEP_MS = 1_000;
+
+/**
+ * Returns whether the resource was created while this process was the leader, and first received within a
+ * minute. Such a resource is unlikely to come from a backup, even if the previous process has just exited
+ * because of a restore. Time spent in the reconcile queue afterward does not count.
+ */
+function arrivedYoung({ env: { clock }, stores: { resource, receivedAt }, ctx }: OperationRun): boolean {
+  const ageMs = clock.now() - Date.parse(resource.object.metadata.creationTimestamp ?? "");
+  const createdAt = clock.monotonic() - ageMs;
+  return Number.isNaN(ageMs) ||
+    (createdAt + TIMESTAMP_STEP_MS > ctx.view.leaderSince && receivedAt - createdAt < YOUNG_MS);
 }

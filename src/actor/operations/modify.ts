@@ -20,7 +20,7 @@ import { precondition } from "../preconditions.ts";
 import { emit } from "../status/events.ts";
 import { checkNamespaceSelector } from "./authorize.ts";
 
-/** Recomputes the drift from a fresh read, and sends an update if one is still needed. */
+/** Reads the database again, compares it with the spec, and sends an update if they still differ. */
 export async function modify(run: OperationRun): Promise<void> {
   const { env, stores, ctx: { object }, signal } = run;
   await checkNamespaceSelector(env, object, signal);
@@ -30,24 +30,12 @@ export async function modify(run: OperationRun): Promise<void> {
     const change = nextUpdate(stores.context(), database);
     precondition("stillWanted", !isEmpty(change));
 
-    const { sizeGb } = change;
-    // A cloud instance whose storage is full may accept no other change until it has grown.
-    const first = database.updates?.resizeFirst && sizeGb ? { sizeGb } : change;
-    const accepted = await sendAny(mutation, database, first);
-
-    stores.log.putUpdateAttempts(countAttempts(stores.log.updateAttempts, accepted, timestamp(env.clock)));
-    stores.backoff.countAcceptedUpdate();
-    const cause = isEdited(object) ? "the spec was edited" : "the database drifted from the spec";
-    emit(env, object, {
-      type: "Normal",
-      reason: "Updating",
-      action: "Update",
-      note: `Updating ${describeChange(accepted, database)} because ${cause}.`,
-    });
+    const accepted = await sendAny(mutation, database, resizeFirstIfFull(change, database));
+    recordUpdate(run, accepted, database);
   });
 }
 
-/** Writes the resource's current policies to its database's tags. */
+/** Writes the resource's policies, such as `deletionPolicy`, to its database's tags, from which an undelete reads them. */
 export function recordPolicies(run: OperationRun): Promise<void> {
   return guardedMutation(run, { priority: "followUp", isWanted: hasOutdatedPolicies }, async (mutation) => {
     const database = await mutation.readOwned();
@@ -62,7 +50,7 @@ export function recordPolicies(run: OperationRun): Promise<void> {
   });
 }
 
-/** Ends the access of other tenants. */
+/** Closes a database on a shared server that other tenants can connect to. */
 export function restrictAccess(run: OperationRun): Promise<void> {
   return guardedMutation(run, { priority: "urgent", isWanted: () => true }, async (mutation) => {
     const database = await mutation.readOwned();
@@ -71,7 +59,7 @@ export function restrictAccess(run: OperationRun): Promise<void> {
   });
 }
 
-/** Finishes an interrupted create. */
+/** Finishes a create that was interrupted between two of its statements on a database server. */
 export function finishCreate(run: OperationRun): Promise<void> {
   return guardedMutation(run, { priority: "urgent", isWanted: () => true }, async (mutation) => {
     const database = await mutation.readOwned();
@@ -80,6 +68,24 @@ export function finishCreate(run: OperationRun): Promise<void> {
     const ctx = run.stores.context();
     await mutation.finishCreate(database.id, classLimit(ctx) ? undefined : ctx.object.spec.extensions ?? []);
   });
+}
+
+/** A cloud instance whose storage is full may accept no other change until it has grown. */
+function resizeFirstIfFull(change: Change, { updates }: Database): Change {
+  return updates?.resizeFirst && change.sizeGb ? { sizeGb: change.sizeGb } : change;
+}
+
+/** Counts the update, so that one which never takes effect is not repeated forever, and emits an Event. */
+function recordUpdate(
+  { env, stores, ctx: { object } }: OperationRun,
+  accepted: Change,
+  database: Database,
+): void {
+  stores.log.putUpdateAttempts(countAttempts(stores.log.updateAttempts, accepted, timestamp(env.clock)));
+  stores.backoff.countAcceptedUpdate();
+  const cause = isEdited(object) ? "the spec was edited" : "the database drifted from the spec";
+  const note = `Updating ${describeChange(accepted, database)} because ${cause}.`;
+  emit(env, object, { type: "Normal", reason: "Updating", action: "Update", note });
 }
 
 /**
