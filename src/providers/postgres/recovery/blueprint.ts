@@ -67,11 +67,17 @@ function withNewRoles(
     ...Object.values(GROUPS).map((label) => ({ name: loginName(key, label), limit: -1 })),
   ];
   const createdAt = new Date(0).toISOString(); // It is unknown, as for an import.
+  const settings = settingsFor(source, owner);
+  // The same entries as `INVENTORY` in globals.ts selects, so that a notice names the settings that the server refuses.
+  const inventory = [
+    ...Object.keys(settings.wanted.database).map((name) => `the setting ${name} of the database`),
+    ...Object.keys(settings.wanted.owner).map((name) => `the setting ${name} of role ${owner}`),
+  ];
   return {
     ...source,
     owner,
-    settings: settingsFor(source, owner),
-    globals: { roles, grants: [], roleSettings: [], limit: -1, inventory: [] },
+    settings,
+    globals: { roles, grants: [], roleSettings: [], limit: -1, inventory },
     otherLogins: [],
     notices: [
       ...source.notices,
