@@ -11,6 +11,7 @@ spec:
       labels: { app: orders-app }
     spec:
       terminationGracePeriodSeconds: 1
+      nodeSelector: { kubernetes.io/os: linux }
       securityContext:
         runAsNonRoot: true
         runAsUser: 999 # postgres

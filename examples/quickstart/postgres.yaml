@@ -21,6 +21,7 @@ spec:
     metadata:
       labels: { app: trial-postgres }
     spec:
+      nodeSelector: { kubernetes.io/os: linux }
       securityContext:
         runAsNonRoot: true
         runAsUser: 999 # postgres

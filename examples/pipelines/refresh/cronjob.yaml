@@ -18,6 +18,7 @@ spec:
         spec:
           serviceAccountName: orders-refresh
           restartPolicy: Never
+          nodeSelector: { kubernetes.io/os: linux }
           containers:
             - name: refresh
               # Put your registry before this name.

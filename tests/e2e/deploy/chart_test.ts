@@ -27,6 +27,8 @@ import { tempDirectory } from "../../support/subprocess.ts";
 
 const read = Deno.readTextFileSync;
 const podOf = (objects: Manifest[]) => findKind(objects, "Deployment").spec.template.spec;
+const jobPodOf = (objects: Manifest[]) =>
+  JSON.parse(podOf(objects).containers[0].env.find(({ name }: Manifest) => name === "EDB_JOB_POD").value);
 const everything = await renderChart(exampleValues("everything"));
 
 Deno.test("the Deployment and the image use the same restricted Deno permissions", async () => {
@@ -97,6 +99,30 @@ Deno.test("the operator gets its sidecars and user ID, or leaves the ID to the c
   const { runAsNonRoot, runAsUser, runAsGroup } =
     podOf(await renderChart("--set=runAsUser=null")).securityContext;
   assertEquals([runAsNonRoot, runAsUser, runAsGroup], [true, undefined, undefined]);
+});
+
+const LINUX = { "kubernetes.io/os": "linux" };
+
+Deno.test("the operator and the Jobs keep to Linux nodes with any nodeSelector", async () => {
+  for (const selector of [null, {}, { pool: "batch", "node-role.kubernetes.io/worker": "" }]) {
+    const json = JSON.stringify(selector);
+    const objects = await renderChart(`--set-json=nodeSelector=${json},jobs.nodeSelector=${json}`);
+    for (const pod of [podOf(objects), jobPodOf(objects)]) {
+      assertEquals(pod.nodeSelector, { ...selector, ...LINUX });
+    }
+  }
+});
+
+Deno.test("the examples' pods go only to Linux nodes", async () => {
+  const example = (path: string) => parseManifests(read(`${ROOT}examples/${path}.yaml`));
+  const release = parseManifests(await succeeds(helm(["template", `${ROOT}examples/pipelines/release`])));
+  const workloads = [
+    findKind(release, "Job"),
+    findKind(example("pipelines/refresh/cronjob"), "CronJob").spec.jobTemplate,
+    findKind(example("quickstart/app"), "Deployment"),
+    findKind(example("quickstart/postgres"), "Deployment"),
+  ];
+  for (const { spec } of workloads) assertEquals(spec.template.spec.nodeSelector, LINUX);
 });
 
 Deno.test("the http provider gets its credentials and access to its host", async () => {
@@ -203,6 +229,8 @@ Deno.test("disabled objects are not rendered", async () => {
   );
 });
 
+const DNS_PORTS = [53, 5353].flatMap((port) => [{ port, protocol: "UDP" }, { port, protocol: "TCP" }]);
+
 Deno.test("the NetworkPolicy allows only scrapes, DNS and HTTPS, and blocks node metadata addresses", async () => {
   const namespace = (name: string) => ({
     namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": name } },
@@ -212,8 +240,7 @@ Deno.test("the NetworkPolicy allows only scrapes, DNS and HTTPS, and blocks node
     policyTypes: ["Ingress", "Egress"],
     ingress: [{ from: [namespace("monitoring")], ports: [{ port: 8080 }] }],
     egress: [{
-      to: [{ ...namespace("kube-system"), podSelector: { matchLabels: { "k8s-app": "kube-dns" } } }],
-      ports: [{ port: 53, protocol: "UDP" }, { port: 53, protocol: "TCP" }],
+      ports: DNS_PORTS,
     }, {
       to: [
         { ipBlock: { cidr: "0.0.0.0/0", except: ["169.254.0.0/16"] } },
@@ -224,10 +251,29 @@ Deno.test("the NetworkPolicy allows only scrapes, DNS and HTTPS, and blocks node
   });
 });
 
+const egressWith = async (...flags: string[]): Promise<Manifest[]> =>
+  findKind(await renderChart("--set=networkPolicy.enabled=true", ...flags), "NetworkPolicy").spec.egress;
+
+Deno.test("a list in networkPolicy.dns narrows the rule for DNS, and an empty list removes it", async () => {
+  const [, ...others] = await egressWith();
+  const to = [{ ipBlock: { cidr: "10.0.0.10/32" } }];
+  assertEquals(await egressWith(`--set-json=networkPolicy.dns=${JSON.stringify(to)}`), [
+    { to, ports: DNS_PORTS },
+    ...others,
+  ]);
+  assertEquals(await egressWith("--set-json=networkPolicy.dns=[]"), others);
+});
+
+Deno.test("with podIdentity, the NetworkPolicy also allows only the agent's addresses", async () => {
+  const to = ["169.254.170.23/32", "fd00:ec2::23/128"].map((cidr) => ({ ipBlock: { cidr } }));
+  assertEquals(await egressWith("--set=awsRds.podIdentity=true"), [
+    ...await egressWith(),
+    { to, ports: [{ port: 80 }] },
+  ]);
+});
+
 const withPod = (objects: Manifest[]) => [...objects, findKind(objects, "Deployment").spec.template];
-const jobLabelsOf = (objects: Manifest[]) =>
-  JSON.parse(podOf(objects).containers[0].env.find(({ name }: Manifest) => name === "EDB_JOB_POD").value)
-    .podLabels;
+const jobLabelsOf = (objects: Manifest[]) => jobPodOf(objects).podLabels;
 
 Deno.test("every object and pod has the standard labels and commonLabels", async () => {
   const objects = await renderChart(

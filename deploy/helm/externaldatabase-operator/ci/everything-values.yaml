@@ -40,7 +40,7 @@ jobs:
   image: "registry.example.com/postgres:{major}"
   pullSecrets: [registry]
   priorityClassName: system-cluster-critical
-  nodeSelector: { pool: batch }
+  nodeSelector: { pool: batch, kubernetes.io/os: linux }
   tolerations: [{ key: batch, operator: Exists }]
   affinity:
     nodeAffinity:
@@ -53,7 +53,7 @@ crds: { keep: false }
 serviceAccount: { annotations: { example.com/owner: platform } }
 resources: { requests: { cpu: 50m, memory: 128Mi } }
 priorityClassName: system-cluster-critical
-nodeSelector: { kubernetes.io/os: linux }
+nodeSelector: { pool: system }
 tolerations: [{ key: dedicated, operator: Exists, effect: NoSchedule }]
 affinity:
   podAntiAffinity:

@@ -43,19 +43,17 @@ spec:
       {{- end }}
       securityContext:
         runAsNonRoot: true
-        {{- with .Values.runAsUser }}
-        runAsUser: {{ int . }}
-        runAsGroup: {{ int . }}
+        {{- with include "edb.runAsUser" . }}
+        runAsUser: {{ . }}
+        runAsGroup: {{ . }}
         {{- end }}
         seccompProfile:
           type: RuntimeDefault
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
-      {{- with .Values.nodeSelector }}
       nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+        {{- include "edb.nodeSelector" .Values.nodeSelector | nindent 8 }}
       {{- with .Values.tolerations }}
       tolerations:
         {{- toYaml . | nindent 8 }}

@@ -28,6 +28,7 @@ metadata:
     {{- include "edb.labels" . | nindent 4 }}
 spec:
   maxUnavailable: {{ .Values.podDisruptionBudget.maxUnavailable }}
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app: {{ $fullname }}
@@ -56,14 +57,18 @@ spec:
     {{- else }} []
     {{- end }}
   egress:
-    {{- with .Values.networkPolicy.dns }}
-    - to:
+    {{- $dns := .Values.networkPolicy.dns }}
+    {{- if or $dns (not (kindIs "slice" $dns)) }}
+    # OpenShift's DNS pods listen on 5353.
+    - ports:
+        - { port: 53, protocol: UDP }
+        - { port: 53, protocol: TCP }
+        - { port: 5353, protocol: UDP }
+        - { port: 5353, protocol: TCP }
+      {{- with $dns }}
+      to:
         {{- toYaml . | nindent 8 }}
-      ports:
-        - port: 53
-          protocol: UDP
-        - port: 53
-          protocol: TCP
+      {{- end }}
     {{- end }}
     - to:
         {{- range .Values.networkPolicy.apiServer.cidrs }}
@@ -79,6 +84,14 @@ spec:
         {{- range .Values.networkPolicy.apiServer.ports }}
         - port: {{ . }}
         {{- end }}
+    {{- if .Values.awsRds.podIdentity }}
+    # The EKS Pod Identity agent.
+    - to:
+        - ipBlock: { cidr: 169.254.170.23/32 }
+        - ipBlock: { cidr: "fd00:ec2::23/128" }
+      ports:
+        - port: 80
+    {{- end }}
     {{- with .Values.networkPolicy.egress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -61,6 +61,7 @@ spec:
     spec:
       serviceAccountName: {{ $name }}
       restartPolicy: Never
+      nodeSelector: { kubernetes.io/os: linux }
       containers:
         - name: backup
           image: {{ .Values.backup.image | quote }}
