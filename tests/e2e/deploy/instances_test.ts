@@ -1,6 +1,6 @@
 /** Follows the guide from one release to two, each with its own permissions, and tries releases that overlap. @module */
 import { dirname } from "node:path";
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { CLASS_FINALIZER, IS_DEFAULT_CLASS } from "../../../src/api/constants.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
@@ -16,7 +16,7 @@ import { STOCK } from "../support/server_settings.ts";
 import { inOrder } from "../support/steps.ts";
 import { client, documentedCommands, shell } from "./support.ts";
 
-const [LIMIT_FIRST, _awaitRollout, LABEL, INSTALL_SECOND] = documentedCommands(
+const [LIMIT_FIRST, _awaitRollout, LABEL, INSTALL_SECOND, CHECK] = documentedCommands(
   "docs/tasks/administrator/scale-up.md",
 )
   .map((command) => command.replace("REGISTRY", "registry.example"));
@@ -93,12 +93,20 @@ Deno.test("an administrator hands a class to a second release", async (t) => {
     await classReaches(kube, b.className, "Ready", "False/CredentialsMissing");
   });
 
+  const check = (flags = "") => runOrThrow("sh", ["-c", `${CHECK} ${flags}`], { env, timeoutMs: 300_000 });
+
+  await step("the guide's check fails while the label names no running release", async () => {
+    await shell(kube, LABEL!);
+    await assertRejects(() => check("--timeout=3s"));
+  });
+
   await step(
     "after the handover, the Secrets and rows stay, and each operator backs up and restores",
     async () => {
-      await shell(kube, LABEL!);
       await shell(kube, INSTALL_SECOND!);
       const second = await start(`analytics-${NAME}`);
+      await b.ns.waitFor("orders", ({ status }) => status?.transfer?.phase === "Complete");
+      await check();
       for (const { className, ns, secret, query, edb } of [a, b]) {
         await classReaches(kube, className, "Ready", "True/Available");
         await edb("backup orders");
