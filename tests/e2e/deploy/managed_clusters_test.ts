@@ -84,6 +84,21 @@ Deno.test("the chart on a managed cluster", async (t) => {
     },
   );
 
+  await step("a Job asks autoscalers to keep its node, unless the guide's values turn that off", async () => {
+    const requests = async () => {
+      const { annotations } = (await jobPod()).metadata;
+      return {
+        safeToEvict: annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"],
+        doNotDisrupt: annotations["karpenter.sh/do-not-disrupt"],
+      };
+    };
+    assertEquals(await requests(), { safeToEvict: "false", doNotDisrupt: "true" });
+    const values = `${kube.dir}/values.yaml`;
+    await Deno.writeTextFile(values, await blockWith(GUIDE, "safe-to-evict"));
+    await upgrade(`--values=${values}`);
+    assertEquals(await requests(), { safeToEvict: "true", doNotDisrupt: "false" });
+  });
+
   await step("on OpenShift, an upgrade leaves the user IDs to the cluster", async () => {
     const ids = async () =>
       [await operatorPod(), await jobPod()].flatMap(({ spec: { securityContext } }) => [

@@ -47,7 +47,7 @@ jobs:
       requiredDuringSchedulingIgnoredDuringExecution:
         nodeSelectorTerms: [{ matchExpressions: [{ key: zone, operator: In, values: [a] }] }]
   podLabels: { team: platform }
-  podAnnotations: { cluster-autoscaler.kubernetes.io/safe-to-evict: "false" }
+  podAnnotations: { example.com/owner: platform }
   resources: { requests: { cpu: "1", memory: 2Gi }, limits: { cpu: "2", memory: 2Gi } }
 crds: { keep: false }
 serviceAccount: { annotations: { example.com/owner: platform } }
