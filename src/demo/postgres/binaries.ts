@@ -11,7 +11,10 @@ const PLATFORMS = ["linux-x64", "linux-arm64", "darwin-x64", "darwin-arm64"] as 
 /** Package versions. The first two numbers are the PostgreSQL version. */
 const PACKAGES = ["15.18.0-beta.17", "16.14.0-beta.17", "17.10.0-beta.17", "18.4.0-beta.17"] as const;
 /** Versions that are available only on some platforms. */
-const EXTRA_PACKAGES: Readonly<Record<string, readonly string[]>> = { "linux-x64": ["14.23.0-beta.17"] };
+const EXTRA_PACKAGES: Readonly<Record<string, readonly string[]>> = {
+  "linux-x64": ["14.23.0-beta.17", "19.0.0-beta.20"],
+  "linux-arm64": ["19.0.0-beta.20"],
+};
 
 /** The download timeout, which is long enough for a 25 MB package on a slow connection. */
 const DOWNLOAD_MS = 300_000;

@@ -69,7 +69,7 @@ async function setUp(major: PostgresMajor): Promise<ContractFixture> {
   };
 }
 
-for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
+for (const major of LONG ? [14, 16, 18, 19] as const : [14, 18, 19] as const) {
   providerContract(`postgres ${major}`, () => setUp(major));
 }
 
