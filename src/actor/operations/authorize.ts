@@ -74,7 +74,7 @@ export async function checkNamespaceSelector(
  * A re-created resource without a class name returns to the class that keeps its earlier database. Checks that
  * this class still allows the resource's namespace.
  */
-export async function checkClassIfRecreated({ env, stores, ctx, signal }: OperationRun): Promise<void> {
+export async function checkClassIfAppliedAgain({ env, stores, ctx, signal }: OperationRun): Promise<void> {
   const { object, view } = ctx;
   if (requestedClass(object) !== undefined || expectedPredecessors(situationOf(ctx)).length === 0) return;
   const { uid, labels } = await env.readNamespace(object.metadata.namespace, { signal });

@@ -157,7 +157,10 @@ interface AuthorizedCreate {
   readonly origin: Origin | undefined;
 }
 
-/** Checks that the namespace may use the class and the origin, and records the other tenants' data that it skips. */
+/**
+ * Checks that the namespace may use the class and the origin. If the annotation `skip-database` tells the resource to
+ * start without another cluster's backups, this records that choice in the bucket.
+ */
 async function authorizeCreate(run: OperationRun): Promise<AuthorizedCreate> {
   const { env, ctx: { object, resource }, signal } = run;
   const namespace = await authorizeNamespace(env, object, signal);
@@ -212,7 +215,9 @@ function sendCreate(
   return mutation.create(request, {
     refusal: (server) => refusalOf(stores.context().view, server),
     record,
-    // A first database must not start empty while a database whose record is lost may hold a predecessor's data.
+    // Someone deletes `orders` and applies it again, and meanwhile a server has lost the operator's records. The search
+    // then misses the earlier database, so the provider must refuse to create an empty one. That does not apply if the
+    // user has ended the wait, or if the resource replaces a database of its own (a later *incarnation*).
     mayBeUndo: mustAwait("failing", object) && incarnationOf(object) === 1,
     skipped: skipEntries(object),
   }).catch((error: unknown) => {

@@ -36,7 +36,7 @@ import { mayHaveSucceeded, patchResource, readResource } from "../requests.ts";
 import { statusOf } from "../status/desired_status.ts";
 import { type ReleaseCause, reportFinalizerRemoved } from "../status/events.ts";
 import { StatusWriter } from "../status/status_writer.ts";
-import { checkClassIfRecreated, checkNamespaceSelector } from "./authorize.ts";
+import { checkClassIfAppliedAgain, checkNamespaceSelector } from "./authorize.ts";
 import { claimCopyIfRequested } from "./copy_source.ts";
 
 /**
@@ -51,9 +51,9 @@ export async function addFinalizer(run: OperationRun): Promise<void> {
 
   // The class cannot change after the patch, so check now that it allows the resource's namespace.
   const checked = env.classOf(resource.object);
-  await checkClassIfRecreated(run);
+  await checkClassIfAppliedAgain(run);
   await checkNamespaceSelector(env, resource.object, signal);
-  // The class first gets a finalizer of its own, so that it outlives the resource.
+  // The class first gets a finalizer of its own, so that it outlives the resource. The resource can change meanwhile.
   await env.holdClass(resource.object, () => {
     precondition("classUnchanged", env.classOf(resource.object) === checked);
     precondition("stillWanted", !isNew(resource.object) || needsFinalizer(stores.context()));
@@ -93,8 +93,8 @@ async function patchFinalizer(run: OperationRun): Promise<void> {
   const { env, stores: { resource, log } } = run;
   const { object } = resource;
   const finalizer = patches.addFinalizer(object);
+  precondition("finalizerUnchanged", finalizer !== undefined);
   // The API server also refuses a new finalizer during a deletion, but that would be reported as a failure.
-  precondition("finalizerUnchanged", finalizer);
   precondition("deletionUnchanged", !isTerminating(object));
 
   const className = env.classOf(object);
@@ -106,7 +106,7 @@ async function patchFinalizer(run: OperationRun): Promise<void> {
     await patchResource(run, "patch", [...finalizer, ...pin ?? [], ...claimCopyIfRequested(object)]);
   } catch (error) {
     if (!(error instanceof OperationError && hasFinalizer(resource.object))) throw error;
-    // Another operator process added the finalizer first. Wait in case it is creating the database.
+    // Another operator process added the finalizer first. Delay the create, in case that process has sent one.
     return log.reopenWindow(env.clock.monotonic());
   }
 
