@@ -75,7 +75,7 @@ async function setUp(stack: AsyncDisposableStack, alter: (database: string) => s
     await target.commit(0, CALL);
     return notices;
   }
-  return { to, provider, db, recovery, recover, assertSkipped };
+  return { from, to, provider, db, recovery, recover, assertSkipped };
 }
 
 for (const [scope, alter] of Object.entries(SCOPES)) {
@@ -113,6 +113,17 @@ Deno.test("the settings that a move tries on the new server do not apply to its 
     await sql(to, "SHOW work_mem", { database: db.login.database }),
     await sql(to, "SHOW work_mem"),
   );
+});
+
+Deno.test("a copy computes its values with the source's standard_conforming_strings", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { from, db } = await setUp(stack, SCOPES["the database"]);
+  await db.sql(String.raw`
+    CREATE FUNCTION ended(line text) RETURNS text LANGUAGE sql IMMUTABLE AS $$ SELECT line || '\n' $$;
+    CREATE TABLE lines (line text, whole text GENERATED ALWAYS AS (ended(line)) STORED);
+    INSERT INTO lines VALUES ('a')`);
+  const { login: { database } } = await db.copy();
+  assertEquals(await sql(from, "SELECT whole FROM lines", { database }), [{ whole: "a\n" }]);
 });
 
 Deno.test("a backup loads on 19 although its database and roles turn standard_conforming_strings off", async () => {
