@@ -85,8 +85,8 @@ export interface RunnerEnv {
   readonly onTransition: (transition: Transition) => void;
   readonly inspect?: ((inspection: InspectionEvent) => void) | undefined;
   readonly history?: Pick<ActorHistory, "step" | "restarted"> | undefined;
-  /** Called when an actor crashes, `uptimeMs` after its start. It stays stopped until a call of `restartAfter`. */
-  readonly onCrash: (runner: ActorRunner, error: unknown, uptimeMs: number) => void;
+  /** Called when an actor crashes. It stays stopped until a call of `restartAfter`. */
+  readonly onCrash: (runner: ActorRunner, error: unknown) => void;
   /** Called when a resource change is reconciled from the cache, without a provider call. */
   readonly onCacheHit: () => void;
   /**
@@ -129,7 +129,6 @@ export class ActorRunner implements Host {
   #idleSince = NEVER;
   /** When the next chore is due. A hibernating actor wakes at this time. */
   #choreAt = NEVER;
-  #startedAt = 0;
   /**
    * When the conditions become Unknown if no poll has read the database by then, in monotonic milliseconds.
    * An actor that was stopped while idle must be restarted to report that.
@@ -234,7 +233,6 @@ export class ActorRunner implements Host {
     }
 
     this.hibernating = false;
-    this.#startedAt = clock.monotonic();
     const actor = createActor(databaseMachine, {
       input: this,
       clock,
@@ -481,7 +479,7 @@ export class ActorRunner implements Host {
     this.#releasePermit();
     this.hibernating = false;
     this.stores.resource.actorCrashed();
-    this.env.onCrash(this, error, this.env.clock.monotonic() - this.#startedAt);
+    this.env.onCrash(this, error);
   }
 }
 

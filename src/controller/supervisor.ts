@@ -75,15 +75,15 @@ const CLOCK_JUMP_MS = 60_000;
 const DRAIN_STEP_MS = 20;
 const MAX_TOMBSTONES = 10_000;
 const RESTART = { baseMs: 1_000, capMs: 60_000 };
-/** Uptime after which an actor's crash count resets, in milliseconds. */
+/** The time without a crash after which an actor's crash count resets, in milliseconds. */
 const HEALTHY_MS = 300_000;
 
 /** Holds one {@linkcode ActorRunner} per resource, keyed by UID. */
 export class Supervisor {
   readonly #o: SupervisorOptions;
   readonly #runners = new Map<string, ActorRunner>();
-  /** How often each runner's actor has crashed in a row. */
-  readonly #crashes = new WeakMap<ActorRunner, number>();
+  /** How often each runner's actor has crashed in a row, and when it last did, in monotonic milliseconds. */
+  readonly #crashes = new WeakMap<ActorRunner, { count: number; at: number }>();
   readonly #queue: WorkQueue;
   readonly #env: RunnerEnv;
   readonly #drifts: DriftMetrics;
@@ -118,7 +118,7 @@ export class Supervisor {
       ...options,
       slots: new ReconcileQueue(options.clock, (object) => options.classes.accountOf(object)),
       onTransition: (t) => options.tracer.within(t.object.metadata.uid, () => this.#transition(t)),
-      onCrash: (runner, error, uptimeMs) => this.#restartCrashed(runner, error, uptimeMs),
+      onCrash: (runner, error) => this.#restartCrashed(runner, error),
       onCacheHit: () => options.metrics.cache(true),
       pollDemand: (object) => options.classes.accountOf(object).poller.demand,
       onFinal: (runner, ctx) => this.#final(runner, ctx),
@@ -333,10 +333,11 @@ export class Supervisor {
   }
 
   /** Restarts a crashed actor after a growing delay, so that a lasting bug causes no tight loop. */
-  #restartCrashed(runner: ActorRunner, error: unknown, uptimeMs: number): void {
-    const { random, observer, metrics, history, operationEnv, tracer } = this.#o;
-    const earlierCrashes = uptimeMs > HEALTHY_MS ? 0 : this.#crashes.get(runner) ?? 0;
-    this.#crashes.set(runner, earlierCrashes + 1);
+  #restartCrashed(runner: ActorRunner, error: unknown): void {
+    const { clock, random, observer, metrics, history, operationEnv, tracer } = this.#o;
+    const last = this.#crashes.get(runner);
+    const earlierCrashes = last && clock.monotonic() - last.at <= HEALTHY_MS ? last.count : 0;
+    this.#crashes.set(runner, { count: earlierCrashes + 1, at: clock.monotonic() });
     runner.restartAfter(backoffMs(RESTART, earlierCrashes, random));
 
     observer.onCrash(runner);

@@ -104,6 +104,21 @@ Deno.test("the delay before a restart grows for each actor, and resets after fiv
     assert(await crash("orders") < 2_000, "the delay has reset");
   }));
 
+Deno.test("the delay before a restart resets even if the actor hibernates and wakes between its crashes", () =>
+  withOperator({ operator: { hibernateAfterMs: 5_000 } }, async (world, { operator: { supervisor } }) => {
+    world.waive("operator-bug", "The test crashes an actor");
+    await provision(world);
+    const runner = supervisor.runner(world.get("orders")!.metadata.uid)!;
+    for (let crash = 1; crash <= 4; crash++) {
+      await world.run(6 * MINUTE);
+      assert(runner.hibernating);
+      runner.resync();
+      runner.crash(new Error("injected defect"));
+      const delayMs = runner.wakeAt - world.clock.monotonic();
+      assert(delayMs <= 1_000, `crash ${crash} is followed by a delay of ${delayMs} ms`);
+    }
+  }));
+
 Deno.test("force-removing a resource stops its crashing actor", () =>
   inWorld({}, async (world) => {
     const { operator, bad } = await withDefect(world);
