@@ -61,7 +61,8 @@ export function suggestions({ postgres, clients }: DemoCloud): string {
     );
   }
   const lines = alignColumns(rows).map((line) => `  ${line}`);
-  return `\nFollow docs/tutorials/first-database.md, or try:\n\n${lines.join("")}`;
+  const heading = clients === undefined ? "Try" : "Follow docs/tutorials/first-database.md, or try";
+  return `\n${heading}:\n\n${lines.join("")}`;
 }
 
 /** Says what does not work with this machine's client programs, if anything. */

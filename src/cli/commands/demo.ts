@@ -42,6 +42,9 @@ export async function runDemo(options: DemoOptions, environment: DemoEnvironment
   const cleanups: (() => Promise<unknown>)[] = [];
   try {
     await serveDemo(options, environment, (cleanup) => cleanups.unshift(cleanup));
+  } catch (error) {
+    // Ctrl-C also ends the programs that the start is running, such as initdb, so their failure is expected.
+    if (!environment.signal.aborted) throw error;
   } finally {
     for (const cleanup of cleanups) {
       await cleanup().catch((error: unknown) =>
@@ -97,7 +100,7 @@ async function serveDemo(
     if (options.samples > 0) {
       await createSamples(api, options.samples, cloud.postgres?.version);
       const table = await waitForSamples(operator, options.samples, clock, signal);
-      if (!signal.aborted) await fillSamples(api, options.samples);
+      await fillSamples(api, options.samples);
       await print(table + suggestions(cloud));
     }
     await print(limitations(cloud));
@@ -134,7 +137,7 @@ async function serveDemo(
   failed.signal.throwIfAborted();
 }
 
-/** Waits until the samples are Ready or the timeout passes, and returns a table of their states. */
+/** Waits until the samples are Ready or the timeout passes, and returns a table of their states. Rejects on abort. */
 async function waitForSamples(
   operator: Operator,
   samples: number,
@@ -142,7 +145,8 @@ async function waitForSamples(
   signal: AbortSignal,
 ): Promise<string> {
   const startedAt = clock.monotonic();
-  while (!signal.aborted) {
+  while (true) {
+    signal.throwIfAborted();
     const rows = fleetRows(operator, clock);
     const count = Math.max(samples, rows.length); // The user may already have applied more.
     const elapsedMs = clock.monotonic() - startedAt;
@@ -155,5 +159,4 @@ async function waitForSamples(
     }
     await pause(clock, READY_POLL_MS, signal);
   }
-  return "";
 }

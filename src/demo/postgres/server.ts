@@ -34,9 +34,9 @@ const PORTS = { first: 11_000, count: 9_000, attempts: 100 };
 
 /**
  * Runs the server until standard input closes, then deletes its folder. The input also closes if the demo is
- * killed, so no server outlives its demo.
+ * killed, so no server outlives its demo. A server that has only just started ignores SIGQUIT, so SIGTERM follows.
  */
-const SUPERVISOR = '"$@" > "$0/log" 2>&1 & read -r _; kill -QUIT $!; wait; rm -rf "$0"';
+const SUPERVISOR = '"$@" > "$0/log" 2>&1 & read -r _; kill -QUIT $!; kill $!; wait; rm -rf "$0"';
 
 /** Prepares a server as docs/reference/postgres.md describes. */
 function setUpStatements(password: string): string[] {
@@ -72,6 +72,7 @@ export async function startPostgres(
   let stop = () => Deno.remove(folder, { recursive: true });
   try {
     await installBinaries(build, folder, signal);
+    signal.throwIfAborted();
     await Deno.chmod(folder, 0o700);
     await Deno.writeTextFile(`${folder}/password`, adminPassword, { mode: 0o600 });
     if (user) await run("chown", { args: ["-R", `${NOBODY}`, folder] });

@@ -1,11 +1,15 @@
 // @ts-types="@types/pg"
 import pg from "pg";
-import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { existsSync } from "node:fs";
+import { assertEquals, assertMatch, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { runTool as runConsole } from "../../../src/demo/tools/console.ts";
 import { runTool as runKubectl } from "../../../src/demo/tools/kubectl.ts";
 import { runTool as runEdb } from "../../../src/demo/tools/edb.ts";
 import { runTool as runLoseServer } from "../../../src/demo/tools/lose_server.ts";
 import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
+import { startPostgres } from "../../../src/demo/postgres/server.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { systemRandom } from "../../../src/util/random.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { blockWith, read } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -126,6 +130,7 @@ Deno.test("the demo on PostgreSQL, without client programs", async (t) => {
 
   await step("the demo and the commands that need client programs say what to install", async () => {
     await demo.line((line) => line.includes("postgresql-client"));
+    assertNotMatch(demo.out, /tutorial/);
     await assertRejects(
       () => kubectl("wait edb/inventory --for=condition=BackedUp"),
       Error,
@@ -172,6 +177,36 @@ Deno.test("the demo on PostgreSQL, without client programs", async (t) => {
     assertEquals([await demo.code(), demo.err], [0, ""]);
     assertEquals([await remainsOf(...server), [...Deno.readDirSync(cwd.path)]], [[], []]);
   });
+});
+
+for (const [moment, line] of [["its servers", "Starting two"], ["its samples", "Press Ctrl-C"]] as const) {
+  Deno.test(`Ctrl-C just stops a demo that is starting ${moment}`, async () => {
+    await using cwd = await tempDirectory();
+    await using demo = demoIn(cwd.path, ["--provisioning=1h"]);
+    await demo.line((each) => each.startsWith(line));
+    demo.kill("SIGINT");
+    assertEquals([await demo.code(), demo.err, [...Deno.readDirSync(cwd.path)]], [0, "", []]);
+    assertNotMatch(demo.out, /demo crash/);
+  });
+}
+
+Deno.test("a server that is stopped as soon as it starts leaves nothing behind", async () => {
+  const folders = () =>
+    [...Deno.readDirSync("/tmp")].map(({ name }) => `/tmp/${name}`)
+      .filter((path) => path.startsWith("/tmp/externaldatabase-demo-") && existsSync(`${path}/data`));
+  const others = folders();
+  const stop = new AbortController();
+  let isOver = false;
+  const rejected = assertRejects(() =>
+    startPostgres("16", { clock: systemClock, random: systemRandom, signal: stop.signal })
+  ).finally(() => isOver = true);
+  // initdb runs to its end, so the server is started and then stopped at once.
+  const own = () => folders().filter((folder) => !others.includes(folder));
+  await eventually("initdb runs", () => own().length > 0, 300_000, 10);
+  const [folder] = own();
+  stop.abort();
+  await eventually("the server has stopped", () => isOver && !existsSync(folder!), 60_000, 100);
+  await rejected;
 });
 
 Deno.test("a killed demo leaves no server behind", { ignore: !LONG }, async () => {

@@ -74,6 +74,11 @@ Deno.test("The demo", async (t) => {
     assertEquals(items.map((row: { name: string }) => row.name), ["analytics", "catalog", "inventory"]);
   });
 
+  await t.step("does not suggest the tutorial, which needs real servers", async () => {
+    await demo.line((line) => line.includes("demo crash inventory"));
+    assertNotMatch(demo.out, /tutorial/);
+  });
+
   await t.step("requires the credentials in its private files", async () => {
     for (const name of FILES) {
       assertEquals((await Deno.stat(`${directory}/${name}`)).mode! & 0o777, 0o600, name);
