@@ -7,6 +7,7 @@ import type { Clock } from "../../util/clock.ts";
 import type { Operator } from "../../controller/manager.ts";
 import type { Phase } from "../../controller/leader_runner.ts";
 import type { HealthReport, ReadyReport } from "../../dashboard/server/http.ts";
+import { CONTACT_LIMIT_MS } from "../../kube/reflector/options.ts";
 import type { LoopMonitor } from "../../telemetry/event_loop.ts";
 
 /** The operator state that the probes read. */
@@ -41,10 +42,6 @@ export interface ProbeState {
 const ATTEMPT_LIMIT_MS = 600_000;
 /** The event loop is considered stuck when it lags by this much. */
 const LAG_LIMIT_MS = 30_000;
-/**
- * Readiness fails if the API server is silent for this long. Even an idle watch gets a bookmark every minute.
- */
-const CONTACT_LIMIT_MS = 180_000;
 
 /**
  * Checks that the event loop runs and that the operator keeps trying the API server. An outage does not fail

@@ -91,6 +91,8 @@ export interface FleetCounts {
 /** Response of `/api/summary`: aggregate counts for all resources and provider accounts. */
 export interface FleetSummary extends FleetCounts {
   readonly phase: "leading" | "standby" | "starting" | "stopping";
+  /** Set while the leader's watch fails or is silent. The resources are then those of `lastContactAt`. */
+  readonly watchOutage?: { readonly cause: string; readonly lastContactAt: string } | undefined;
   readonly orphans: number;
   readonly accounts: readonly AccountSummary[];
   /** Resource counts by full state path, such as `Available.inSync`. */

@@ -10,7 +10,7 @@
 import { isOlderVersion } from "../../api/resource_version.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { backoffMs } from "../../util/backoff.ts";
-import { LONG_AGO, MAX_TIMER_MS } from "../../util/clock.ts";
+import { LONG_AGO, MAX_TIMER_MS, NEVER } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
 import { DeadlineError, pause, withDeadline } from "../../util/wait.ts";
 import { pagesOf } from "../list_all.ts";
@@ -54,6 +54,8 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   lastContact: number;
   lastAttempt: number;
   reason: string | undefined;
+  /** When the failures began, in monotonic milliseconds. An expired resourceVersion is routine, and does not count. */
+  failingSince = NEVER;
 
   constructor(options: LoopOptions<T>) {
     this.#o = options;
@@ -224,6 +226,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
 
   #ready(): void {
     this.reason = undefined;
+    this.failingSince = NEVER;
     this.#reportedMissingCrd = false;
     this.#reportedForbidden = false;
     if (this.synced) return;
@@ -242,7 +245,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     if (kind === "expired") {
       if (listing) this.#expiredLists++;
       this.#relist();
-    }
+    } else this.failingSince = Math.min(this.failingSince, clock.monotonic());
     if (kind === "notFound" || kind === "forbidden") {
       // The CRD or a permission is missing. Keep the cache, because the objects may still exist. Start over
       // with a list, because a watch cannot resume after the CRD is reinstalled.

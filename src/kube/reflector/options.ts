@@ -27,6 +27,9 @@ export const DEFAULT_TUNING = {
   backoffCapMs: 30_000,
 };
 
+/** After this much silence, in milliseconds, the cache is outdated. Even an idle watch gets a bookmark every minute. */
+export const CONTACT_LIMIT_MS = 180_000;
+
 /** Overrides of {@linkcode DEFAULT_TUNING}. */
 export type ReflectorTuning = Partial<typeof DEFAULT_TUNING>;
 

@@ -22,6 +22,8 @@ export class Reflector<T extends Watched = ExternalDatabase> {
   readonly #loops: readonly ReflectorLoop<T>[];
   readonly #handler: ReflectorHandler<T>;
   #synced = false;
+  /** Whether the reflector was ever {@linkcode synced}. Its cache survives the loss of the CRD or a permission. */
+  wasSynced = false;
 
   constructor(options: ReflectorOptions<T>) {
     const { handler, log, description = "ExternalDatabases" } = options;
@@ -94,6 +96,11 @@ export class Reflector<T extends Watched = ExternalDatabase> {
     return this.#loops.find((loop) => loop.reason !== undefined)?.reason;
   }
 
+  /** Since when a loop has been failing, in monotonic milliseconds, or `NEVER`. */
+  get failingSince(): number {
+    return Math.min(...this.#loops.map((loop) => loop.failingSince));
+  }
+
   get(uid: string): T | undefined {
     return this.#store.get(uid);
   }
@@ -110,6 +117,7 @@ export class Reflector<T extends Watched = ExternalDatabase> {
     const synced = this.#loops.every((loop) => loop.synced);
     if (synced === this.#synced) return;
     this.#synced = synced;
+    this.wasSynced ||= synced;
     if (synced) this.#handler.onSynced();
   }
 }

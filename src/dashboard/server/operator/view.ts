@@ -10,6 +10,7 @@ import type { ActorHistory } from "../../../actor/history/history.ts";
 import type { Operator } from "../../../controller/manager.ts";
 import type { ProviderAccount } from "../../../account/account.ts";
 import { classConditions } from "../../../controller/classes/status.ts";
+import { CONTACT_LIMIT_MS } from "../../../kube/reflector/options.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { Phase } from "../../../controller/leader_runner.ts";
 import { excerptOf } from "../api/snapshot.ts";
@@ -18,6 +19,9 @@ import type { FleetView, OperatorSummary } from "../api/view.ts";
 import { type FleetRow, sourceKey } from "../../model/fleet.ts";
 import { detailOf } from "./detail.ts";
 import { activityOf, databaseRow, fleetRows, keptRows, sourceOf, toRow, wallTime } from "./rows.ts";
+
+/** A watch that is back within this many milliseconds has only reconnected. */
+const RECONNECT_MS = 3_000;
 
 /** Options for {@linkcode fleetView}. */
 export interface FleetViewOptions {
@@ -50,8 +54,10 @@ export function fleetView({ operator, history, clock, phase }: FleetViewOptions)
     history: findHistory,
     lastDeleted: (namespace, name) => history.lastGone(namespace, name)?.toJSON(),
     summary(): OperatorSummary {
+      const current = phaseOf(phase(), operator);
       return {
-        phase: phaseOf(phase(), operator),
+        phase: current,
+        watchOutage: current === "leading" ? watchOutageOf(operator, clock) : undefined,
         orphans: operator.orphans.orphans.length,
         accounts: [...operator.accounts()].flatMap((account) =>
           accountOf(account, operator, history, clock) ?? []
@@ -89,7 +95,15 @@ function countActors({ supervisor }: Operator): OperatorSummary["actors"] {
 
 function phaseOf(phase: Phase, operator: Operator): OperatorSummary["phase"] {
   if (phase !== "working") return phase;
-  return operator.reflector.synced ? "leading" : "starting";
+  return operator.reflector.wasSynced ? "leading" : "starting";
+}
+
+function watchOutageOf({ reflector }: Operator, clock: Clock): OperatorSummary["watchOutage"] {
+  const { failure = "the API server does not respond", failingSince, lastContact } = reflector;
+  const isFailing = clock.monotonic() - failingSince > RECONNECT_MS;
+  const isSilent = clock.monotonic() - lastContact > CONTACT_LIMIT_MS;
+  if (!isFailing && !isSilent) return undefined;
+  return { cause: maskUrls(failure), lastContactAt: wallTime(lastContact, clock) };
 }
 
 /** Returns undefined if the class does not exist. */
