@@ -7,10 +7,11 @@ import { DatabaseView } from "./database/view.tsx";
 import { FleetView } from "./fleet/view.tsx";
 import { Icon } from "./icons.tsx";
 import { Link } from "./link.tsx";
-import { announcement, connection, database, finalHistory, now, route, summary } from "./live/model.ts";
+import { announcement, connection, database, finalHistory, outage, route, summary } from "./live/model.ts";
 import { ReasonsView } from "./reasons/view.tsx";
 import type { Route } from "./route.ts";
 import { roundedDuration } from "./text/format.ts";
+import { displayText } from "./text/safe.ts";
 import { nextTheme, theme } from "./theme.ts";
 
 /** The root component. */
@@ -46,6 +47,7 @@ export function App(): JSX.Element {
         </button>
       </header>
       <main id="view" tabIndex={-1} class={`view ${current.view}`}>
+        <OutageWarning />
         <View current={current} />
       </main>
       <p class="sr-only" role="status" aria-live="polite">{announcement.value}</p>
@@ -99,28 +101,25 @@ function View({ current }: { readonly current: Route }): JSX.Element {
   }
 }
 
-/** Shows whether the dashboard is connected and whether this replica is on standby. */
+/** Says "Live" only while a leader answers and can see the cluster. */
 function ConnectionStatus(): JSX.Element {
-  const { value } = connection;
-  const phase = summary.value?.phase;
-  if (value.state === "lost") {
-    return (
-      <p class="connection lost" role="status" title={value.error}>
-        <i class="indicator" aria-hidden="true" />
-        <span>
-          Disconnected<span class="wide">
-            for {roundedDuration(now.value - value.since)}; data may be outdated
-          </span>
-        </span>
-      </p>
-    );
-  }
-  const live = phase === undefined || phase === "leading" ? "Live" : `Live (${phase})`;
-  const label = value.state === "connecting" ? "Connecting" : live;
+  const phase = summary.value?.phase ?? "leading";
+  const state = phase === "leading" ? connection.value.state : phase;
   return (
-    <p class={`connection ${value.state}`} role="status">
+    <p class={`connection ${outage.value ? "lost" : state}`} role="status">
       <i class="indicator" aria-hidden="true" />
-      <span>{label}</span>
+      <span>{outage.value ? "Disconnected" : state.replace(/^./, (first) => first.toUpperCase())}</span>
+      {outage.value && <span class="wide">{` for ${roundedDuration(outage.value.ageMs)}`}</span>}
+    </p>
+  );
+}
+
+function OutageWarning(): JSX.Element | null {
+  if (outage.value === undefined) return null;
+  const { cause, ageMs } = outage.value;
+  return (
+    <p class="panel outage tone-danger">
+      <b>This page shows data from {roundedDuration(ageMs)} ago.</b> {displayText(cause)}
     </p>
   );
 }

@@ -90,6 +90,7 @@ browserTest("a page shows that it is disconnected, keeps its data, and recovers"
   await page.waitForSelector(".connection.live");
   await first.close();
   await page.waitForSelector(".connection.lost");
+  await page.waitForSelector(".outage");
   await waitForText(page, "20 databases");
   await using _second = serveSamples(sampleFleet(30, Date.now()), [], {}, first.address.port);
   await page.waitForSelector(".connection.live");

@@ -6,7 +6,7 @@ import { throttling } from "../classes/api_usage.tsx";
 import { HEALTH, type Health } from "../../model/health.ts";
 import { Icon } from "../icons.tsx";
 import { Link } from "../link.tsx";
-import { now } from "../live/model.ts";
+import { now, outage } from "../live/model.ts";
 import { LongList } from "../long_list.tsx";
 import { helpFor } from "../reasons/help.tsx";
 import { databasePath, reasonPath } from "../route.ts";
@@ -34,12 +34,13 @@ interface Group extends Excerpt<Problem> {
 const CLASS_DOWN = { rank: -1, label: "Class not ready", tone: "danger" } as const;
 
 /** Groups the problems by severity and reason. */
-export function Attention({ overview }: { readonly overview: FleetOverview }): JSX.Element {
+export function Attention({ overview }: { readonly overview: FleetOverview }): JSX.Element | null {
   const { summary: { accounts }, problems, orphans } = overview;
   const groups = [...classGroups(accounts), ...problems.map(resourceGroup), orphanGroup(orphans)]
     .filter(({ total }) => total > 0).sort((a, b) => a.level.rank - b.level.rank);
   const warnings = accounts.flatMap((account) => account.warnings).length;
   const healthy = groups.length === 0;
+  if (healthy && outage.value) return null;
   return (
     <section class={`panel attention ${healthy ? "healthy" : ""}`} aria-labelledby="attention-heading">
       <h2 id="attention-heading">

@@ -39,3 +39,14 @@ export const announcement = signal("");
 
 /** The filter parsed from the URL. */
 export const filter = computed<FleetFilter>(() => parseFilter(search.value));
+
+/** Set while the page cannot reach the operator, or the operator the cluster. `ageMs` is the age of the data. */
+export const outage = computed(() => {
+  const watch = summary.value?.watchOutage;
+  const watchAgeMs = watch ? now.value - Date.parse(watch.lastContactAt) : 0;
+  if (connection.value.state === "lost") {
+    const { error, since } = connection.value;
+    return { cause: `Cannot reach the operator: ${error}`, ageMs: Math.max(watchAgeMs, now.value - since) };
+  }
+  return watch && { cause: `The operator cannot see the cluster: ${watch.cause}`, ageMs: watchAgeMs };
+});

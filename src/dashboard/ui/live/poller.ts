@@ -16,7 +16,7 @@ export const RETRY = { baseMs: 2_000, capMs: 8_000 };
 /** The state of the connection to the operator. */
 export type Connection =
   | { readonly state: "connecting" | "live" }
-  /** Polls have failed since `since`, in Unix milliseconds. `error` is from the latest. */
+  /** Polls fail. `since` is the time of the last answer, in Unix milliseconds. `error` is from the latest poll. */
   | { readonly state: "lost"; readonly since: number; readonly error: string };
 
 /** Dependencies of a {@linkcode Poller}. */
@@ -36,15 +36,19 @@ export class Poller {
   /** Whether the view has changed since the running poll started. */
   #outdated = false;
   #timer: TimerId;
-  #outage: { readonly since: number; failures: number } | undefined;
+  #failures = 0;
+  #answeredAt: number;
 
   constructor(options: PollerOptions) {
     this.#options = options;
+    this.#answeredAt = options.clock.now();
   }
 
   /** Stops polling, or resumes with an immediate poll. */
   setPaused(paused: boolean): void {
     this.#paused = paused;
+    // An answer from before a pause does not show that the operator is still there.
+    if (!paused && this.#failures === 0) this.#options.onConnection({ state: "connecting" });
     this.refresh();
   }
 
@@ -62,12 +66,12 @@ export class Poller {
     this.#outdated = false;
     try {
       await poll();
-      this.#outage = undefined;
+      this.#failures = 0;
+      this.#answeredAt = clock.now();
       onConnection({ state: "live" });
     } catch (error) {
-      this.#outage ??= { since: clock.now(), failures: 0 };
-      pauseMs = backoffMs(RETRY, this.#outage.failures++, random);
-      onConnection({ state: "lost", since: this.#outage.since, error: messageOf(error) });
+      pauseMs = backoffMs(RETRY, this.#failures++, random);
+      onConnection({ state: "lost", since: this.#answeredAt, error: messageOf(error) });
     }
     this.#running = false;
     if (!this.#paused) this.#timer = clock.setTimeout(() => this.refresh(), this.#outdated ? 0 : pauseMs);

@@ -58,3 +58,22 @@ Deno.test("reports since when polls fail, backs off, and recovers", async () => 
   await clock.advance(RETRY.capMs);
   assertEquals(connections.at(-1), { state: "live" });
 });
+
+Deno.test("after a pause, the connection is not live until an answer, and lost since the last one", async () => {
+  const { clock, operator, connections, poller } = setup();
+  poller.setPaused(false);
+  await clock.advance(3 * POLL_MS);
+  const since = clock.now();
+  poller.setPaused(true);
+  await clock.advance(85_000);
+  const hanging = Promise.withResolvers<void>();
+  operator.answer = () => hanging.promise;
+  poller.setPaused(false);
+  const beforeAnswer = connections.at(-1);
+  hanging.reject(new Error("timed out"));
+  await clock.advance(1);
+  assertEquals([beforeAnswer, connections.at(-1)], [
+    { state: "connecting" },
+    { state: "lost", since, error: "timed out" },
+  ]);
+});
