@@ -56,3 +56,8 @@ export function pathOf(value: string | object): string {
   const child = pathOf((value as Record<string, string | object>)[key]!);
   return OPERATION_PHASES.has(child) ? key : `${key}.${child}`;
 }
+
+/** Returns the top-level state from which an actor's step came to its last one, if it differs. A new actor comes from `""`. */
+export function originOf(step: { from: string; via: readonly string[]; to: string }): string | undefined {
+  return [step.from, ...step.via].map(topOf).findLast((state) => state !== topOf(step.to));
+}

@@ -62,7 +62,7 @@ export function statechartPage(): string {
       "`deno task statechart` prints the overview, and `--state Deleting` opens one state. " +
       "`--format json` prints a configuration for XState's `createMachine`, with guards, actions and actors by name. " +
       "You can also [open the chart in Stately's editor](#open-the-chart-in-statelys-editor). " +
-      "The bold arrows of each diagram are its normal path. The dashboard shows the same diagrams with live data.",
+      "The bold arrows of each diagram are its normal path. The dashboard shows the same diagrams with live data. On a database's page, the only bold arrow is the one that led to the active state.",
     "## Five stories",
     "Each picture is generated from a run of the operator against the mock cloud, which has no logins. " +
       "A dashed step happens outside the actor, and a bold one makes a change.",

@@ -6,16 +6,16 @@
  * @module
  */
 import { TRANSFER_WORDS } from "../../resource/conditions/transfer.ts";
-import { topOf } from "../../statechart/path.ts";
+import { originOf, topOf } from "../../statechart/path.ts";
 import type { HistoryEntry } from "./types.ts";
 
 interface Candidate extends Pick<HistoryEntry, "cause" | "results"> {
-  readonly route: Pick<HistoryEntry, "event" | "from" | "to" | "drift">;
+  readonly route: Pick<HistoryEntry, "event" | "from" | "via" | "to" | "drift">;
   readonly isRoutine: boolean;
 }
 
 /** The lowest rank goes first. */
-const RANK = { routine: 0, detail: 1, news: 2, landmark: 3 } as const;
+const RANK = { routine: 0, detail: 1, news: 2, landmark: 3, arrival: 4 } as const;
 
 /** The reasons of the Events that say where the data came from, and where it went. */
 const LANDMARKS: ReadonlySet<string> = new Set([
@@ -27,7 +27,9 @@ const LANDMARKS: ReadonlySet<string> = new Set([
 
 /** Returns the index of the oldest step of the lowest rank. The last step stays, because it may get more results. */
 export function indexToEvict(steps: readonly Candidate[]): number {
-  const ranks = steps.slice(0, -1).map(rankOf);
+  // Without the step that led to the present top-level state, an earlier step would seem to have led there.
+  const arrival = steps.findLast(({ route }) => originOf(route) !== undefined);
+  const ranks = steps.slice(0, -1).map((step) => step === arrival ? RANK.arrival : rankOf(step));
   if (ranks.includes(RANK.routine)) return ranks.indexOf(RANK.routine);
   // The newest quarter stays too, or a history that is full of landmarks could not explain the present.
   const older = ranks.slice(0, Math.ceil(ranks.length * 3 / 4));

@@ -15,7 +15,7 @@ export interface Diagram {
   /** The path of the state whose children are shown, such as `Drifted.spec`. Empty for the overview. */
   readonly path: string;
   readonly description: string;
-  /** The caption that lists the targets of the bold arrows in order. The overview needs none. */
+  /** The caption that explains the bold arrows. */
   readonly normalPath?: string;
   readonly height: number;
   readonly boxes: readonly Box[];
@@ -58,7 +58,7 @@ export interface Arrow {
   /** The path of the target state. Unset for a shared line segment that forks into several arrows. */
   readonly to?: string;
   readonly points: readonly (readonly [x: number, y: number])[];
-  /** Whether the arrow is part of the normal lifecycle. */
+  /** Whether the arrow is on the normal path or, if one actor is shown, led to its state. */
   readonly bold?: boolean;
   readonly label?: {
     readonly x: number;

@@ -63,7 +63,7 @@ export const NORMAL_PATHS: Readonly<Record<string, readonly Hop[]>> = {
 
 /** Returns the caption that names a diagram's normal path. */
 export function normalPathLabel(diagram: string): string {
-  return `Normal path: ${NORMAL_PATHS[diagram]?.map(({ to }) => to).join(" → ")}`;
+  return `Normal path: ${NORMAL_PATHS[diagram]?.map(({ to }) => to).join(" → ")}.`;
 }
 
 /** Whether a transition is on a diagram's normal path. Pass `from` for the result of an operation. */

@@ -6,28 +6,38 @@
  */
 import type { TopState } from "../../resource/vocabulary.ts";
 import { type ChartState, targetsOf } from "./chart.ts";
-import { type Arrow, type Box, type Diagram, LINE, type Rect, wrap } from "./diagram.ts";
+import { type Arrow, type Box, type Diagram, LINE, type Rect } from "./diagram.ts";
 
 /** The position of each top-level state, chosen so that all arrows are straight and none cross. */
 const POSITIONS: Record<TopState, Rect> = {
-  Pending: { x: 50, y: 28, width: 470, height: 96 },
-  Creating: { x: 190, y: 168, width: 330, height: 88 },
-  Available: { x: 50, y: 292, width: 470, height: 80 },
-  Drifted: { x: 724, y: 28, width: 148, height: 344 },
-  Deleting: { x: 50, y: 434, width: 470, height: 96 },
-  Finalized: { x: 684, y: 434, width: 188, height: 96 },
+  Pending: { x: 38, y: 18, width: 462, height: 64 },
+  Creating: { x: 176, y: 126, width: 324, height: 54 },
+  Available: { x: 38, y: 216, width: 462, height: 58 },
+  Drifted: { x: 704, y: 18, width: 176, height: 256 },
+  Deleting: { x: 38, y: 324, width: 462, height: 54 },
+  Finalized: { x: 704, y: 324, width: 176, height: 54 },
+};
+
+/** The one line in each box. The state's own diagram has its description. */
+const SUMMARIES: Record<TopState, string> = {
+  Pending: "Every actor starts here, and looks for its database.",
+  Creating: "Creates the database exactly once.",
+  Available: "The database matches the spec.",
+  Drifted: "Differs from the spec.",
+  Deleting: "Locks, deletes or retains the database.",
+  Finalized: "The actor stops.",
 };
 
 /** The dashed frame around the states before deletion. An arrow from the frame applies to all of them. */
-const FRAME: Rect = { x: 12, y: 10, width: 876, height: 380 };
+const FRAME: Rect = { x: 6, y: 4, width: 888, height: 284 };
 
 /** The states that a resource normally passes through, and the position of the vertical arrows between them. */
 const NORMAL_PATH = ["Pending", "Creating", "Available", "Deleting", "Finalized"];
-const NORMAL_X = 214;
+const NORMAL_X = 194;
 
 /** The label of each arrow, by source and target. The source `*` is the frame. */
 export const ARROW_WORDS: Readonly<Record<string, string>> = {
-  "Pending Creating": "create a database,\nor use the one found",
+  "Pending Creating": "needs a database, or\nrestarted while Creating",
   "Pending Available": "restarted\nwhile Available",
   "Pending Drifted": "restarted while Drifted,\nor spec.providerId changed",
   "Creating Pending": "create unanswered,\nor must start over",
@@ -59,22 +69,21 @@ export function layOutOverview(root: ChartState): Diagram {
 
   const { x, y } = rectOf(root.initial!);
   const arrows: Arrow[] = [
-    { from: [], to: root.initial!, points: [[x - 24, y + 22], [x, y + 22]] },
+    { from: [], to: root.initial!, points: [[x - 20, y + 22], [x, y + 22]] },
     ...[...shared].map((to) => arrow("*", live.map(({ path }) => path), to)),
     ...root.states.flatMap((state) =>
       [...exitsOf(state)].filter((to) => !live.includes(state) || !shared.has(to))
         .map((to) => arrow(state.path, [state.path], to))
     ),
   ];
-  const boxes = root.states.map(({ path, kind, opens, description }): Box => {
-    const rect = rectOf(path);
-    return { ...rect, path, kind, opens, title: path, note: "", lines: wrap(description, rect.width - 24) };
-  });
+  const boxes = root.states.map(({ path, kind, opens }): Box => (
+    { ...rectOf(path), path, kind, opens, title: path, note: "", lines: [SUMMARIES[path as TopState]] }
+  ));
   return {
     path: "",
-    description:
-      "The bold arrows are the normal path. An arrow from the dashed frame applies to every state inside it.",
-    height: Math.max(...boxes.map(({ y, height }) => y + height)) + 12,
+    description: "An arrow from the dashed frame applies to every state inside it.",
+    normalPath: "The bold arrows are the normal path.",
+    height: Math.max(...boxes.map(({ y, height }) => y + height)) + 8,
     boxes: [{ ...FRAME, kind: "group", path: "", title: "", note: "", lines: [] }, ...boxes],
     arrows,
   };
@@ -90,11 +99,11 @@ function connect(a: Rect, b: Rect, lines: string[], bold: boolean): Pick<Arrow, 
   const textHeight = lines.length * LINE;
   if (left < right) {
     const [x, start, end] = a.y < b.y
-      ? [bold ? NORMAL_X : left + 18, bottom, top]
-      : [right - 130, top, bottom];
+      ? [bold ? NORMAL_X : left + 16, bottom, top]
+      : [right - 122, top, bottom];
     return { points: [[x, start], [x, end]], label: { x: x + 12, y: middle - textHeight / 2 + 11, lines } };
   }
-  const [y, start, end] = a.x < b.x ? [middle - 7, right, left] : [middle + 7, left, right];
-  const label = { x: right + 16, y: a.x < b.x ? y - textHeight + 7 : y + 17, lines };
+  const [y, start, end] = a.x < b.x ? [middle - 8, right, left] : [middle + 8, left, right];
+  const label = { x: right + 18, y: a.x < b.x ? y - textHeight + 6 : y + 18, lines };
   return { points: [[start, y], [end, y]], label };
 }

@@ -10,7 +10,7 @@ export function Shapes({ diagram, wrapBox = (shape) => shape, wrapArrow = (shape
   readonly wrapArrow?: (shape: JSX.Element, arrow: Arrow) => JSX.Element;
 }): JSX.Element {
   const overview = diagram.path === "";
-  // Arrows share segments, where the normal path must be on top.
+  // Arrows share segments, where the bold ones must be on top. Only they have a color.
   const boldLast = diagram.arrows.toSorted((a, b) => Number(a.bold ?? false) - Number(b.bold ?? false));
   return (
     <g class={overview ? "overview" : "opened"}>
@@ -21,7 +21,7 @@ export function Shapes({ diagram, wrapBox = (shape) => shape, wrapArrow = (shape
       ))}
       {diagram.boundary && <BoundaryShape {...diagram.boundary} />}
       {boldLast.map((arrow, index) => (
-        <g key={index} class={colorOf(arrow, diagram)}>
+        <g key={index} class={arrow.bold ? topOf(diagram.path || arrow.to!) : undefined}>
           {wrapArrow(<ArrowShape {...arrow} overview={overview} />, arrow)}
         </g>
       ))}
@@ -70,14 +70,8 @@ function BoundaryShape({ x, y, width, title, note }: Boundary): JSX.Element {
 }
 
 function titleBaseline({ lines }: Box, overview: boolean): number {
-  if (overview) return 27;
+  if (overview) return 24;
   return lines.length > 0 ? 15 : 13;
-}
-
-/** Returns the state whose color an arrow has. Inside a state, only the normal path has a color. */
-function colorOf({ from, bold }: Arrow, { path }: Diagram): string | undefined {
-  if (path === "") return from.length === 1 && from[0] !== "" ? from[0] : undefined;
-  return bold ? topOf(path) : undefined;
 }
 
 function ArrowShape(

@@ -11,13 +11,15 @@ const FONTS = "Helvetica, Arial, DejaVu Sans Condensed, sans-serif";
 export function diagramCss(color: (light: string, dark: string) => string): string {
   const paper = color("#ffffff", "#161c25");
   const muted = color("#566272", "#9aa7b8");
+  const ink = color("#18202b", "#e8edf4");
   return `
-.diagram { font: 12px ${FONTS}; color: ${muted}; fill: ${color("#18202b", "#e8edf4")} }
+.diagram { font: 12px ${FONTS}; color: ${muted}; fill: ${ink} }
 .diagram .Pending { color: ${color("#5058cc", "#9aa2ff")} }
 .diagram .Creating, .diagram .connectionSecret, .diagram .transfer { color: ${color("#1668bd", "#6db3ff")} }
 .diagram .Available { color: ${color("#117042", "#5fd19a")} }
 .diagram .Drifted { color: ${color("#8f5600", "#f0b450")} }
 .diagram .Deleting, .diagram .boundary { color: ${color("#b8322d", "#ff8b85")} }
+.diagram .Finalized { color: ${ink} }
 .diagram .heading { font-size: 22px; font-weight: 700 }
 .diagram .detail { fill: currentColor }
 .diagram .title { font-size: 13px; font-weight: 700; fill: currentColor }

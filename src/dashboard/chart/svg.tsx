@@ -29,7 +29,7 @@ export function toSvg(diagram: Diagram, title = diagram.path || "ExternalDatabas
       <Lines class="heading" x={14} y={28} lines={[title]} />
       <Lines x={14} y={46} lines={description} />
       {diagram.normalPath && (
-        <g class={topOf(diagram.path)}>
+        <g class={topOf(diagram.path) || undefined}>
           <text class="title" x={WIDTH - 14} y={26} text-anchor="end">{diagram.normalPath}</text>
         </g>
       )}

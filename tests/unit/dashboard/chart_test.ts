@@ -27,8 +27,17 @@ function textOf({ boxes }: Diagram, path: string): string {
     .join(" ");
 }
 
-Deno.test("every state is described once, in its parent's diagram or a choice's, and has an incoming arrow", () => {
-  for (const parent of states) {
+Deno.test("a top-level state has one line in the overview, and its description in its own diagram", () => {
+  const { boxes, arrows } = diagramOf("");
+  for (const { path, description, kind } of states[0]!.states) {
+    assertEquals(boxes.find((box) => box.path === path)!.lines.length, 1, path);
+    assert(arrows.some(({ to }) => to === path), path);
+    if (kind !== "final") assertEquals(diagramOf(path).description, description);
+  }
+});
+
+Deno.test("every nested state is described once, in its parent's diagram or a choice's, and has an incoming arrow", () => {
+  for (const parent of states.slice(1)) {
     const { boxes, arrows } = layOut(parent);
     for (const { path, description, opens, next } of parent.states) {
       const holder = boxes.find(({ covers }) => covers?.includes(path));

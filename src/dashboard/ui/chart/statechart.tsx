@@ -9,7 +9,6 @@ import type { Frame } from "../database/steps.ts";
 import { formatFilter } from "../../model/query.ts";
 import { Link } from "../link.tsx";
 import { chart, filter } from "../live/model.ts";
-import { stateColorClass } from "../state_color.ts";
 import { count, plural } from "../text/format.ts";
 import { displayText } from "../text/safe.ts";
 
@@ -19,20 +18,25 @@ interface Live {
   readonly frame?: Frame | undefined;
 }
 
+/** The page and diagram that were opened last. It outlives the component, which a live update can replace. */
+let opened = "";
+
 /** Shows the diagram that the URL's `state` parameter selects, with links to the others. */
 export function Statechart({ summary, frame }: Live): JSX.Element {
   const diagrams = chart.value;
   const selected = filter.value.state;
   const nav = useRef<HTMLElement>(null);
-  const previous = useRef(selected);
-  // Switching diagrams removes the link that had the keyboard focus. Move the focus to the new diagram's tab,
-  // which also scrolls to its top.
-  useEffect(() => {
-    if (previous.current !== selected) nav.current?.querySelector<HTMLElement>("[aria-current]")?.focus();
-    previous.current = selected;
-  }, [selected]);
-  // On a narrow screen, the diagram scrolls sideways. Keep the active state in view.
   const scroller = useRef<HTMLDivElement>(null);
+  // Opening a state removes the link that had the keyboard focus. Move the focus to the new diagram's tab, and
+  // then scroll to the active substate.
+  useEffect(() => {
+    const previous = opened;
+    if (diagrams !== undefined) opened = location.pathname + location.search;
+    if (opened === previous || !selected) return;
+    nav.current?.querySelector<HTMLElement>("[aria-current]")?.focus();
+    scroller.current?.querySelector(".active")?.scrollIntoView({ block: "nearest" });
+  }, [diagrams, selected]);
+  // On a narrow screen, the diagram scrolls sideways. Keep the active state in view.
   useEffect(() => {
     const active = scroller.current?.querySelector(".active")?.getBoundingClientRect();
     if (active) scroller.current!.scrollLeft += active.left - scroller.current!.getBoundingClientRect().left;
@@ -40,32 +44,28 @@ export function Statechart({ summary, frame }: Live): JSX.Element {
   if (diagrams === undefined) return <p class="muted">Loading chart…</p>;
   const diagram = diagrams.find(({ path }) => path === selected) ?? diagrams[0]!;
   const tabs = diagrams.filter(({ path }) => !path.includes(".") || topOf(path) === topOf(diagram.path));
+  const caption = (
+    <p class="muted">
+      <b>{frame ? arrivalText(diagram, frame) : diagram.normalPath}</b> {diagram.description}
+    </p>
+  );
   return (
     <div class="statechart">
       <nav ref={nav} class="diagram-tabs" aria-label="Diagrams">
         {tabs.map(({ path }) => (
-          <Link
-            key={path}
-            href={`?state=${path}`}
-            class={stateColorClass(path)}
-            current={path === diagram.path}
-          >
+          <Link key={path} href={`?state=${path}`} current={path === diagram.path}>
             {path.includes(".") ? `› ${stepOf(path)}` : path || "Overview"}
           </Link>
         ))}
       </nav>
-      {diagram.normalPath && (
-        <p>
-          <b>{diagram.normalPath}</b>
-        </p>
-      )}
+      {diagram.path !== "" && caption}
       <label class="checkbox zoom">
         <input type="checkbox" defaultChecked={frame !== undefined} />Enlarge the diagram
       </label>
       <div ref={scroller} class="frame" tabIndex={0} role="group" aria-label="Diagram">
         <LiveDiagram key={diagram.path} diagram={diagram} summary={summary} frame={frame} />
       </div>
-      <p class="muted">{diagram.description}</p>
+      {diagram.path === "" && caption}
     </div>
   );
 }
@@ -76,38 +76,49 @@ export function listPath(path: string): string {
   return `/${formatFilter({ state: topOf(path), detail: path.includes(".") ? path : undefined })}`;
 }
 
+/** Returns whether an arrow of the overview led to the active state. */
+function isTaken({ from, to }: Arrow, { origin, active }: Frame): boolean {
+  return to === topOf(active) && (origin === "" ? from.length === 0 : from.some((each) => each === origin));
+}
+
+/** Names the marked arrow, which a narrow screen can cut off and a screen reader cannot see. */
+function arrivalText({ path, arrows }: Diagram, frame: Frame): string | undefined {
+  const label = path === "" ? arrows.find((arrow) => isTaken(arrow, frame))?.label : undefined;
+  return label && `Came from ${frame.origin}: ${label.lines.join(" ")}.`;
+}
+
 function LiveDiagram({ diagram, summary, frame }: Live & { readonly diagram: Diagram }): JSX.Element {
   const overview = diagram.path === "";
-  const visited = frame ? [frame.from ?? "", ...frame.via, frame.active] : [];
+  // Beside one actor, the normal path would look like the path that the actor took.
+  const arrows = diagram.arrows.map((arrow) =>
+    frame ? { ...arrow, bold: overview && isTaken(arrow, frame) } : arrow
+  );
 
   function totalIn(paths: readonly string[]): number {
     return summary ? paths.reduce((sum, path) => sum + countIn(summary, path), 0) : 0;
   }
 
-  function highlightOf(path: string, active: boolean): string {
-    if (active) return frame?.down || frame?.crashed ? "active down" : "active";
-    return visited.some((state) => isIn(state, path)) ? "visited" : "";
-  }
-
   function wrapBox(shape: JSX.Element, { kind, path, opens, covers = [], width, height }: Box): JSX.Element {
     if (kind === "group" || kind === "reference") return shape;
-    const active = frame !== undefined && [path, ...covers].some((each) => isIn(frame.active, each));
-    const total = kind === "exit" ? 0 : totalIn([path, ...covers]);
+    const paths = kind === "exit" ? [] : [path, ...covers];
+    const active = frame !== undefined && paths.some((each) => isIn(frame.active, each));
+    const total = totalIn(paths);
     const down = overview ? summary?.down[path] : undefined;
+    const isDown = active ? frame.down || frame.crashed : down;
     return (
-      <g data-state={path} class={down ? "down" : highlightOf(path, active)}>
+      <g data-state={path} class={[active && "active", isDown && "down"].filter(Boolean).join(" ")}>
         {opens ? <Link href={`?state=${opens}`}>{shape}</Link> : shape}
         {active && overview && (
-          <text class="child solid" x={12} y={height - 10}>{displayText(stepOf(frame.active))}</text>
+          <text class="child solid" x={width - 12} y={height - 12}>{displayText(stepOf(frame.active))}</text>
         )}
-        {down && <text class="title" x={12} y={height - 12}>{count(down)} down</text>}
+        {down && <text class="child solid" x={width - 12} y={20}>{count(down)} down</text>}
         {summary && (overview || total > 0) && (
           <Link
             href={covers.length > 0 ? `?state=${opens}` : listPath(path)}
             label={`${plural(total, "database")} in ${path}`}
           >
             {overview
-              ? <text class="total solid" x={width - 12} y={height - 12}>{count(total)}</text>
+              ? <text class="total solid" x={width - 12} y={height - 10}>{count(total)}</text>
               : <Counter x={width / 2 + 8} y={10} value={total} />}
           </Link>
         )}
@@ -115,15 +126,13 @@ function LiveDiagram({ diagram, summary, frame }: Live & { readonly diagram: Dia
     );
   }
 
-  function wrapArrow(shape: JSX.Element, { from, to, points }: Arrow): JSX.Element {
+  function wrapArrow(shape: JSX.Element, { from, to, points, bold }: Arrow): JSX.Element {
     if (!overview) return shape;
-    const matches = (source: string, target: string) => from.includes(topOf(source)) && topOf(target) === to;
-    const recent = (summary?.flow ?? [])
-      .reduce((sum, flow) => matches(flow.from, flow.to) ? sum + flow.lastMinute : sum, 0);
-    const taken = recent > 0 || visited.some((state, index) => matches(state, visited[index + 1] ?? ""));
+    const recent = summary?.flow.filter((flow) => from.includes(flow.from) && flow.to === to)
+      .reduce((sum, flow) => sum + flow.lastMinute, 0) ?? 0;
     const [x, y] = points[0]!;
     return (
-      <g class={taken ? "taken" : ""}>
+      <g class={recent > 0 || (frame && bold) ? "taken" : ""}>
         {shape}
         {recent > 0 && <Counter x={x} y={y} value={recent} />}
       </g>
@@ -137,7 +146,7 @@ function LiveDiagram({ diagram, summary, frame }: Live & { readonly diagram: Dia
       role="group"
       aria-label={frame ? `Statechart: ${displayText(frame.active)} is active` : "Statechart"}
     >
-      <Shapes diagram={diagram} wrapBox={wrapBox} wrapArrow={wrapArrow} />
+      <Shapes diagram={{ ...diagram, arrows }} wrapBox={wrapBox} wrapArrow={wrapArrow} />
     </svg>
   );
 }

@@ -8,7 +8,7 @@ import type {
   OperationRecord,
 } from "../../../actor/history/types.ts";
 import { stepOf, topOf } from "../../../statechart/path.ts";
-import { stateColorClass } from "../state_color.ts";
+import { TOP_STATES } from "../../../resource/vocabulary.ts";
 import { displayText } from "../text/safe.ts";
 import { count, duration, timeOfDay } from "../text/format.ts";
 import { RelativeTime, TimeOfDay } from "../timestamps.tsx";
@@ -136,10 +136,11 @@ function Result({ operation, outcome, detail, calls }: OperationRecord): JSX.Ele
 function StateName(
   { path, short = false }: { readonly path: string; readonly short?: boolean },
 ): JSX.Element {
-  if (path === "") return <span class="state-name f5">start</span>;
+  if (path === "") return <span class="state-name">start</span>;
   const step = displayText(stepOf(path));
+  const color = `f${TOP_STATES.findIndex((name) => name === topOf(path))}`;
   return (
-    <span class={`state-name ${stateColorClass(path)}`}>
+    <span class={`state-name ${color}`}>
       {short && step !== "" ? step : (
         <>
           <b>{displayText(topOf(path))}</b>

@@ -59,7 +59,7 @@ export function HistoryControls({ entries, at, onMove, onSelect }: HistoryContro
         )
         : (
           <p class="step-summary muted">
-            Showing the current state. Use the buttons, slider or arrow keys to view earlier steps.
+            Use the buttons, slider or arrow keys to view earlier steps.
           </p>
         )}
     </div>

@@ -4,36 +4,33 @@
  * @module
  */
 import type { CallRecord, HistoryAnswer, HistoryEntry } from "../../../actor/history/types.ts";
+import { originOf, topOf } from "../../../statechart/path.ts";
 import type { DatabaseDetail } from "../../model/responses.ts";
-import { isDown } from "../../model/fleet.ts";
 import { duration, plural, roundedDuration } from "../text/format.ts";
 import { displayText } from "../text/safe.ts";
 
-/** The states to highlight in the chart. */
+/** The state and the arrow to highlight in the chart. */
 export interface Frame {
   /** The active state as a dotted path. */
   readonly active: string;
-  /** The state that the selected history entry started from. Undefined if no entry is selected. */
-  readonly from?: string | undefined;
-  readonly via: readonly string[];
+  /** The top-level state from which the marked arrow leads to the active state, or `""` for the initial arrow. */
+  readonly origin: string | undefined;
   /** Whether the database is down, which overrides the color of the active state. So does a crashed actor. */
   readonly down?: boolean;
   readonly crashed?: boolean;
 }
 
-/** Returns the chart highlight for the current state. */
-export function presentFrame(detail: DatabaseDetail): Frame {
-  return {
-    active: detail.activeState,
-    via: [],
-    down: isDown(detail.row),
-    crashed: detail.actor === "crashed",
-  };
+/** Returns the chart highlight for the current state, with the arrow that led to it, if the history has that step. */
+export function presentFrame(active: string, entries: readonly HistoryEntry[]): Frame {
+  const isElsewhere = ({ to, event }: HistoryEntry) =>
+    topOf(to) !== topOf(active) || event === "actor.restarted";
+  const stay = entries.slice(entries.findLastIndex(isElsewhere) + 1);
+  return { active, origin: stay.map(originOf).findLast((origin) => origin !== undefined) };
 }
 
 /** Returns the chart highlight for a history entry. */
-export function stepFrame({ event, from, via, to }: HistoryEntry): Frame {
-  return { active: to, from, via, crashed: event === "actor.crashed" };
+export function stepFrame(entry: HistoryEntry): Frame {
+  return { active: entry.to, origin: originOf(entry), crashed: entry.event === "actor.crashed" };
 }
 
 /**

@@ -15,7 +15,7 @@ export function Story({ history, present, health, headline, children }: {
   readonly present: Frame;
   readonly health: string;
   readonly headline?: string | undefined;
-  /** Shown below the chart's heading. */
+  /** Shown below the chart. */
   readonly children?: ComponentChildren;
 }): JSX.Element {
   const { entries } = history;
@@ -46,14 +46,12 @@ export function Story({ history, present, health, headline, children }: {
   return (
     <>
       <section class="panel chart-panel" aria-labelledby="chart-heading">
-        <header>
-          <h2 id="chart-heading" class={frame.crashed ? "danger" : undefined}>
-            {entry ? `Step ${entry.n}` : "Now"}: {frame.crashed && "crashed in "}
-            {displayText(frame.active)}
-          </h2>
-          {children}
-        </header>
+        <h2 id="chart-heading" class={frame.crashed ? "danger" : undefined}>
+          {entry ? `Step ${entry.n}` : "Now"}: {frame.crashed && "crashed in "}
+          {displayText(frame.active)}
+        </h2>
         <Statechart frame={frame} />
+        {children}
         <HistoryControls entries={entries} at={entry?.n} onMove={move} onSelect={setAt} />
       </section>
       <History history={history} headline={headline} at={entry?.n} onSelect={setAt} />

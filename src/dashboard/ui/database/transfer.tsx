@@ -45,14 +45,12 @@ export function Transfer({ transfer }: { readonly transfer: TransferView }): JSX
         </span>
         <Link href={`?state=${TRANSFER}`}>Show in the statechart</Link>
       </div>
-      <div class="ends">
-        <End label="From" {...source} />
-        <div class="usage">
-          <progress key={progress === undefined} aria-label="Data in the target" value={progress} />
-          <p>{displayText(message)}</p>
-        </div>
-        <End label="To" {...target} />
+      <div class="usage">
+        <progress key={progress === undefined} aria-label="Data in the target" value={progress} />
+        <p>{displayText(message)}</p>
       </div>
+      <End label="From" {...source} />
+      <End label="To" {...target} />
       <Track {...transfer} />
     </section>
   );

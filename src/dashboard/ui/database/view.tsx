@@ -2,7 +2,7 @@
 import { useEffect, useRef } from "preact/hooks";
 import type { JSX } from "preact";
 import type { DatabaseDetail, TransferView } from "../../model/responses.ts";
-import { type FleetRow, rowCondition } from "../../model/fleet.ts";
+import { type FleetRow, isDown, rowCondition } from "../../model/fleet.ts";
 import { healthOf, standstillOf } from "../../model/health.ts";
 import { ReasonLink, type ResourceName } from "../reasons/help.tsx";
 import { Link } from "../link.tsx";
@@ -21,7 +21,7 @@ import { Summary } from "./summary.tsx";
 import { Transfer } from "./transfer.tsx";
 import { Age, Countdown, RelativeTime } from "../timestamps.tsx";
 
-/** How long a transfer stays at the top of the page after its end, in milliseconds. */
+/** How long a failed transfer stays at the top of the page, in milliseconds. */
 const RECENT_MS = 600_000;
 
 /** The reasons that only say that a transfer is in progress. */
@@ -51,22 +51,19 @@ function DeletedDatabase({ namespace, name }: ResourceName): JSX.Element {
   const history = finalHistory.value;
   return (
     <>
-      <Crumbs namespace={namespace} />
       <div class="view-header resource">
-        <div>
-          <Title name={name} />
-          <p class="status-line">
-            <span class="badge big">deleted</span>
-            <span class="muted">
-              {history ? <RelativeTime at={history.goneAt} /> : "The operator no longer has its history."}
-            </span>
-          </p>
-        </div>
+        <Title namespace={namespace} name={name} />
+        <p class="status-line">
+          <span class="badge big">deleted</span>
+          <span class="muted">
+            {history ? <RelativeTime at={history.goneAt} /> : "The operator no longer has its history."}
+          </span>
+        </p>
       </div>
       <Undo rows={recoverable.value} />
       {history && (
         <div class="columns">
-          <Story history={history} present={{ active: "Finalized", via: [] }} health="deleted" />
+          <Story history={history} present={presentFrame("Finalized", history.entries)} health="deleted" />
         </div>
       )}
     </>
@@ -81,32 +78,35 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
   const { reason, message } = rowCondition(row);
   const headline = reason === "Available" ? undefined : message;
   // Progress is shown in the transfer's panel instead of a banner. An aborting transfer needs its panel for the cause.
-  const isProgress = leading?.result === undefined && leading?.states.includes("committing") &&
-    TRANSFERRING.includes(reason) && message === row.synced?.message;
+  const isRunning = leading?.result === undefined && leading?.states.includes("committing");
+  const isProgress = isRunning && TRANSFERRING.includes(reason) && message === row.synced?.message;
+  const transfer = leading && <Transfer transfer={isProgress ? { ...leading, message } : leading} />;
+  const present = {
+    ...presentFrame(detail.activeState, history.entries),
+    down: isDown(row),
+    crashed: detail.actor === "crashed",
+  };
   return (
     <>
-      <Crumbs namespace={row.namespace} />
       <div class="view-header resource">
-        <div>
-          <Title name={row.name} />
-          <p class="status-line">
-            <span class={`badge big ${health.tone}`}>
-              <i class="dot" aria-hidden="true" />
-              {health.label}
+        <Title {...row} />
+        <p class="status-line">
+          <span class={`badge big ${health.tone}`}>
+            <i class="dot" aria-hidden="true" />
+            {health.label}
+          </span>
+          <span class="muted">{displayText(`${row.engine} ${row.version}`)}</span>
+          {row.source && (
+            <span class="muted">
+              · copy of <DatabaseLink {...row.source} />
             </span>
-            <span class="muted">{displayText(`${row.engine} ${row.version}`)}</span>
-            {row.source && (
-              <span class="muted">
-                · copy of <DatabaseLink {...row.source} />
-              </span>
-            )}
-            {detail.deletionRequestedAt && (
-              <span class="flag">
-                deletion requested <RelativeTime at={detail.deletionRequestedAt} />
-              </span>
-            )}
-          </p>
-        </div>
+          )}
+          {detail.deletionRequestedAt && (
+            <span class="flag">
+              deletion requested <RelativeTime at={detail.deletionRequestedAt} />
+            </span>
+          )}
+        </p>
         <CopyButton text={() => detailText(detail, now.value)} label="Copy as text" />
       </div>
       {headline !== undefined && !isProgress && (
@@ -116,10 +116,11 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
         </div>
       )}
       <Replacement {...detail} />
+      {!isRunning && transfer}
       <div class="columns">
         <Summary {...detail} />
-        {leading && <Transfer transfer={isProgress ? { ...leading, message } : leading} />}
-        <Story history={history} present={presentFrame(detail)} health={health.label} headline={headline}>
+        {isRunning && transfer}
+        <Story history={history} present={present} health={health.label} headline={headline}>
           <ActorStats detail={detail} />
         </Story>
         <div class="left">
@@ -144,28 +145,25 @@ function isOutdated({ result, since }: TransferView, { ready, replaced }: FleetR
   return result === "Complete" && (ready !== "True" || (replaced !== undefined && since <= replaced.at));
 }
 
-/** Scheduled work stays below the chart, which would otherwise jump at every backup. */
+/** Scheduled work stays below the chart, or the panels beside the chart would jump at every backup. */
 function leadsPage({ isScheduled, result, since }: TransferView): boolean {
-  return !isScheduled && (result === undefined || now.peek() - Date.parse(since) < RECENT_MS);
+  return !isScheduled &&
+    (result === undefined || result === "Failed" && now.peek() - Date.parse(since) < RECENT_MS);
 }
 
-function Crumbs({ namespace }: Pick<ResourceName, "namespace">): JSX.Element {
-  return (
-    <nav class="crumbs" aria-label="Breadcrumb">
-      <Link href="/">Databases</Link>
-      <span aria-hidden="true">/</span>
-      <Link href={`/?namespace=${encodeURIComponent(namespace)}`}>{displayText(namespace)}</Link>
-    </nav>
-  );
-}
-
-function Title({ name }: Pick<ResourceName, "name">): JSX.Element {
+function Title({ namespace, name }: ResourceName): JSX.Element {
   // Focus is lost when the loading placeholder is removed, so move it to the new heading.
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     if (document.activeElement === document.body) heading.current?.focus({ preventScroll: true });
   }, []);
-  return <h1 tabIndex={-1} ref={heading}>{displayText(name)}</h1>;
+  return (
+    <>
+      <Link href={`/?namespace=${encodeURIComponent(namespace)}`}>{displayText(namespace)}</Link>
+      <span aria-hidden="true">/</span>
+      <h1 tabIndex={-1} ref={heading}>{displayText(name)}</h1>
+    </>
+  );
 }
 
 function ActorStats(
