@@ -36,7 +36,7 @@ const PORTS = { first: 11_000, count: 9_000, attempts: 100 };
  * Runs the server until standard input closes, then deletes its folder. The input also closes if the demo is
  * killed, so no server outlives its demo. A server that has only just started ignores SIGQUIT, so SIGTERM follows.
  */
-const SUPERVISOR = '"$@" > "$0/log" 2>&1 & read -r _; kill -QUIT $!; kill $!; wait; rm -rf "$0"';
+export const SUPERVISOR = '"$@" > "$0/log" 2>&1 & read -r _; kill -QUIT $!; kill $!; wait; rm -rf "$0"';
 
 /** Prepares a server as docs/reference/postgres.md describes. */
 function setUpStatements(password: string): string[] {

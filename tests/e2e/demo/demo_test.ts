@@ -7,9 +7,7 @@ import { runTool as runKubectl } from "../../../src/demo/tools/kubectl.ts";
 import { runTool as runEdb } from "../../../src/demo/tools/edb.ts";
 import { runTool as runLoseServer } from "../../../src/demo/tools/lose_server.ts";
 import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
-import { startPostgres } from "../../../src/demo/postgres/server.ts";
-import { systemClock } from "../../../src/util/clock.ts";
-import { systemRandom } from "../../../src/util/random.ts";
+import { SUPERVISOR } from "../../../src/demo/postgres/server.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { blockWith, read } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -182,7 +180,7 @@ Deno.test("the demo on PostgreSQL, without client programs", async (t) => {
 for (const [moment, line] of [["its servers", "Starting two"], ["its samples", "Press Ctrl-C"]] as const) {
   Deno.test(`Ctrl-C just stops a demo that is starting ${moment}`, async () => {
     await using cwd = await tempDirectory();
-    await using demo = demoIn(cwd.path, ["--provisioning=1h"]);
+    await using demo = demoIn(cwd.path, ["--provisioning=10m"]);
     await demo.line((each) => each.startsWith(line));
     demo.kill("SIGINT");
     assertEquals([await demo.code(), demo.err, [...Deno.readDirSync(cwd.path)]], [0, "", []]);
@@ -190,23 +188,17 @@ for (const [moment, line] of [["its servers", "Starting two"], ["its samples", "
   });
 }
 
-Deno.test("a server that is stopped as soon as it starts leaves nothing behind", async () => {
-  const folders = () =>
-    [...Deno.readDirSync("/tmp")].map(({ name }) => `/tmp/${name}`)
-      .filter((path) => path.startsWith("/tmp/externaldatabase-demo-") && existsSync(`${path}/data`));
-  const others = folders();
-  const stop = new AbortController();
-  let isOver = false;
-  const rejected = assertRejects(() =>
-    startPostgres("16", { clock: systemClock, random: systemRandom, signal: stop.signal })
-  ).finally(() => isOver = true);
-  // initdb runs to its end, so the server is started and then stopped at once.
-  const own = () => folders().filter((folder) => !others.includes(folder));
-  await eventually("initdb runs", () => own().length > 0, 300_000, 10);
-  const [folder] = own();
-  stop.abort();
-  await eventually("the server has stopped", () => isOver && !existsSync(folder!), 60_000, 100);
-  await rejected;
+Deno.test("a server is stopped even if it does not handle signals yet", async () => {
+  await using parent = await tempDirectory();
+  const folder = await Deno.makeTempDir({ dir: parent.path });
+  // Like a server that has only just started, sleep keeps the signals that the shell ignores for it.
+  const server = ["sh", "-c", `touch ${folder}/started; exec sleep 60`];
+  const supervisor = new Deno.Command("sh", { args: ["-c", SUPERVISOR, folder, ...server], stdin: "piped" })
+    .spawn();
+  await eventually("the server runs", () => existsSync(`${folder}/started`));
+  await supervisor.stdin.close();
+  await eventually("the server's folder is removed", () => !existsSync(folder), 30_000, 50);
+  await supervisor.status;
 });
 
 Deno.test("a killed demo leaves no server behind", { ignore: !LONG }, async () => {
