@@ -12,7 +12,7 @@ import { startShop } from "./shop.ts";
 await buildDashboard();
 await using stack = new AsyncDisposableStack();
 const { operator, reader, addBucket } = await startShop(stack);
-const { page } = await openPage(stack.use(await openBrowser()), { width: 1_366, height: 1_240 });
+const { page } = await openPage(stack.use(await openBrowser()), { width: 1_366, height: 782 });
 await page.emulateMediaFeatures([{ name: "prefers-reduced-motion", value: "reduce" }]);
 await page.goto(`${operator.url}/databases/default/shop`);
 
