@@ -89,6 +89,7 @@ function arrivalText({ path, arrows }: Diagram, frame: Frame): string | undefine
 
 function LiveDiagram({ diagram, summary, frame }: Live & { readonly diagram: Diagram }): JSX.Element {
   const overview = diagram.path === "";
+  const activeClass = frame?.down || frame?.crashed ? "active down" : "active";
   // Beside one actor, the normal path would look like the path that the actor took.
   const arrows = diagram.arrows.map((arrow) =>
     frame ? { ...arrow, bold: overview && isTaken(arrow, frame) } : arrow
@@ -102,11 +103,11 @@ function LiveDiagram({ diagram, summary, frame }: Live & { readonly diagram: Dia
     if (kind === "group" || kind === "reference") return shape;
     const paths = kind === "exit" ? [] : [path, ...covers];
     const active = frame !== undefined && paths.some((each) => isIn(frame.active, each));
+    const highlight = active ? activeClass : "";
     const total = totalIn(paths);
     const down = overview ? summary?.down[path] : undefined;
-    const isDown = active ? frame.down || frame.crashed : down;
     return (
-      <g data-state={path} class={[active && "active", isDown && "down"].filter(Boolean).join(" ")}>
+      <g data-state={path} class={down ? "down" : highlight}>
         {opens ? <Link href={`?state=${opens}`}>{shape}</Link> : shape}
         {active && overview && (
           <text class="child solid" x={width - 12} y={height - 12}>{displayText(stepOf(frame.active))}</text>

@@ -78,7 +78,7 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
   const { reason, message } = rowCondition(row);
   const headline = reason === "Available" ? undefined : message;
   // Progress is shown in the transfer's panel instead of a banner. An aborting transfer needs its panel for the cause.
-  const isRunning = leading?.result === undefined && leading?.states.includes("committing");
+  const isRunning = leading !== undefined && isUnderway(leading);
   const isProgress = isRunning && TRANSFERRING.includes(reason) && message === row.synced?.message;
   const transfer = leading && <Transfer transfer={isProgress ? { ...leading, message } : leading} />;
   const present = {
@@ -138,6 +138,11 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
       </div>
     </>
   );
+}
+
+/** A transfer that has failed or is aborting is a warning instead, and so is shown above the chart. */
+function isUnderway({ result, states }: TransferView): boolean {
+  return result === undefined && states.includes("committing");
 }
 
 /** An earlier success must not suggest that a database that is down or was replaced has its data. */
