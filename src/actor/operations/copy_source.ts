@@ -77,6 +77,9 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const account = source && await env.accountNamed(className);
   const isAuthorized = () => mayCopy(object, namespace.labels, key, account?.spec());
   requirePermitted(object, key, source, isAuthorized);
+  // A source that was deleted and applied again may never get a database, so do not wait for one.
+  const earlier = earlierSource(object, keyText(key));
+  if (earlier && !point && earlier.uid !== source.metadata.uid) throw sourceChanged(earlier);
   const record = { ...recordOf(source), ...(point && keptDataOf(run, source, point)) };
   requireSameSource(object, record, recordedFirstId(source));
   return { ...await readSourceDatabase(run, record), isAuthorized, record };
@@ -179,18 +182,24 @@ function requireSameSource(
   { name, uid, providerId }: CopySource["record"],
   firstId?: FirstId,
 ): void {
-  const earlier = object.status?.internal?.copySource;
-  // Until the copy has a database, the user may still name another source.
-  const isRecorded = earlier?.name === name || (earlier && object.status?.providerId !== undefined);
+  const earlier = earlierSource(object, name);
   // A source that has moved to another server has a new ID, but is the same database.
   const isSame = hasHadId({ providerId }, earlier?.providerId) ||
     isSameDatabase(firstId, sourceFirstIdOf(object));
-  if (isRecorded && (earlier.uid !== uid || !isSame)) {
-    throw notAllowed(
-      `The copy began with database ${quote(earlier.providerId)} of ${earlier.name}, which is no longer ` +
-        "the source. To copy the current source, delete this resource and apply it again.",
-    );
-  }
+  if (earlier && (earlier.uid !== uid || !isSame)) throw sourceChanged(earlier);
+}
+
+/** Returns the source of an earlier attempt. Until the copy has a database, the user may still name another source. */
+function earlierSource({ status }: ExternalDatabase, name: string): TransferSource | undefined {
+  const earlier = status?.internal?.copySource;
+  return earlier?.name === name || status?.providerId !== undefined ? earlier : undefined;
+}
+
+function sourceChanged({ name, providerId }: TransferSource): OperationError {
+  return notAllowed(
+    `The copy began with database ${quote(providerId)} of ${name}, which is no longer the source. ` +
+      "To copy the current source, delete this resource and apply it again.",
+  );
 }
 
 /** Returns whether the database is online and belongs to the resource with this UID. */

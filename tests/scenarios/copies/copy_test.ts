@@ -395,6 +395,17 @@ for (const field of ["uid", "providerId"]) {
   });
 }
 
+test("a copy does not wait for a source that was applied again and has no database", async ({ world, jobs, copy }) => {
+  jobs.fate = () => ["fails", 4_000];
+  copy();
+  await world.reaches("copy", "Ready", "False/CopyFailed");
+  world.cluster.delete("default", "source");
+  await world.waitFor(() => world.get("source") === undefined);
+  world.cluster.create("default", "source", { paused: true });
+  await world.run(10 * MINUTE);
+  assertEquals([jobs.started, world.condition("copy", "Ready")], [1, "False/NotAllowed"]);
+});
+
 /** What happens to the new database while the Job runs. */
 const CHANGED_TARGETS: Record<string, (target: Stored, world: World) => unknown> = {
   "another resource has taken": ({ cloud: { id, tags } }, { cloud }) =>
