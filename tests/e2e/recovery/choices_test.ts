@@ -19,7 +19,7 @@ import { startSite } from "./rig.ts";
 /** The servers' default locale is C, which knows only the letters of ASCII. */
 const parameters = { locale: "C.UTF-8" };
 const SHOP = { className: "shared", version: "15", databaseName: "shop", users: [READER], parameters };
-const allowed = { parameters: ["encoding", "locale", "collation"] };
+const allowed = { parameters: [{ name: "encoding" }, { name: "locale" }, { name: "collation" }] };
 
 /** An administrator's roles, each with the only statement that names it. */
 const GRANTS = {
