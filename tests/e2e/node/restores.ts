@@ -10,7 +10,7 @@ import { ROOT, succeeds } from "../support/helm.ts";
 import type { Kube } from "../support/kube.ts";
 import { JOB_NAMESPACE } from "../support/installed.ts";
 import { GATE } from "../support/local_jobs.ts";
-import { Namespace } from "../support/namespace.ts";
+import { Namespace, request } from "../support/namespace.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { POD_TIMEOUT_MS } from "./cluster.ts";
@@ -134,11 +134,17 @@ export async function restores(t: Deno.TestContext, kube: Kube, bin: string): Pr
     const restoring = edb(`${RESTORE} --yes`);
     await namespace.waitFor("orders", ({ status }) => status?.transfer?.phase === "Filling");
     const name = await admin.ok(`get pods -n ${JOB_NAMESPACE} -o jsonpath={.items[0].metadata.name}`);
-    await admin.ok(`create --raw /api/v1/namespaces/${JOB_NAMESPACE}/pods/${name}/eviction -f -`, {
-      apiVersion: "policy/v1",
-      kind: "Eviction",
-      metadata: { name },
-    });
+    const eviction = await request(
+      kube,
+      "POST",
+      `/api/v1/namespaces/${JOB_NAMESPACE}/pods/${name}/eviction`,
+      {
+        apiVersion: "policy/v1",
+        kind: "Eviction",
+        metadata: { name },
+      },
+    );
+    assertEquals(eviction.status, 201);
     await namespace.waitFor("orders", ({ status }) => status?.transfer?.phase === "Queued");
     await psql(kube, adminUri(17), "DROP ROLE hold");
     const { code, stderr } = await restoring;
