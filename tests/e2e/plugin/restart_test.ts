@@ -201,18 +201,19 @@ Deno.test("a move or a restore ends with its applications restarted", async (t) 
   });
 
   await step("a restore names the rows of a template's extension that its copy lacks", async () => {
-    // No extension that comes with PostgreSQL has a configuration table.
+    // No extension that comes with PostgreSQL has a configuration table. The owner cannot fill this one.
     await sql(rig.to, "CREATE DATABASE seeded IS_TEMPLATE true");
     await sql(
       rig.to,
-      `CREATE EXTENSION pg_buffercache; CREATE TABLE units (name text); GRANT SELECT, INSERT ON units TO PUBLIC;
+      `CREATE EXTENSION pg_buffercache; CREATE TABLE units (name text); GRANT SELECT ON units TO PUBLIC;
       ALTER EXTENSION pg_buffercache ADD TABLE units; REVOKE CONNECT ON DATABASE seeded FROM PUBLIC;
       UPDATE pg_extension SET extconfig = ARRAY['units'::regclass::oid], extcondition = '{""}' WHERE extname = 'pg_buffercache'`,
       { database: "seeded" },
     );
     await rig.configure(undefined, { parameters: { template: "seeded" } });
     const other = await App.create(rig, { version: "18" });
-    await other.query("INSERT INTO units VALUES ('furlong')");
+    const { database } = await other.secret();
+    await sql(rig.to, "INSERT INTO units VALUES ('furlong')", { database });
     await succeeds(other.shell("kubectl edb copy db saved"));
     const restore = "kubectl edb restore db --from=saved";
     const [fromCopy, fromCheck] = [
@@ -222,7 +223,7 @@ Deno.test("a move or a restore ends with its applications restarted", async (t) 
     const text = await question(other, restore);
     for (const warning of [fromCopy, fromCheck]) assertMatch(text, warning);
 
-    await sql(rig.to, `DROP DATABASE ${(await other.secret()).database} WITH (FORCE)`);
+    await sql(rig.to, `DROP DATABASE ${database} WITH (FORCE)`);
     assertMatch(await question(other, restore), fromCopy);
   });
 });
