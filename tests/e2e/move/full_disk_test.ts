@@ -24,7 +24,8 @@ async function mountData(stack: AsyncDisposableStack, server: PostgresServer, { 
   if (!withLog) await shell("mv data/pg_wal wal; ln -s ../wal data/pg_wal");
   await shell("mv data old; mkdir data; mount -t tmpfs tmpfs data; cp -a old/. data");
   stack.defer(async () => void await shell("umount --lazy data"));
-  await server.start();
+  // This is PostgreSQL's default. With fewer buffers, dropping a table can first need to write a page to the full disk.
+  await server.start({ shared_buffers: "128MB" });
   return (megabytes: number) =>
     shell(`mount -o remount,size=$(($(df -m --output=used data | tail -n 1) + ${megabytes}))m data`);
 }
