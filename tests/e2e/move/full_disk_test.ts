@@ -24,7 +24,8 @@ async function mountData(stack: AsyncDisposableStack, server: PostgresServer, { 
   if (!withLog) await shell("mv data/pg_wal wal; ln -s ../wal data/pg_wal");
   await shell("mv data old; mkdir data; mount -t tmpfs tmpfs data; cp -a old/. data");
   stack.defer(async () => void await shell("umount --lazy data"));
-  // This is PostgreSQL's default. With fewer buffers, dropping a table can first need to write a page to the full disk.
+  // Use PostgreSQL's default cache size. The tests' smaller cache fills up, and the server must then write a cached
+  // page to the full disk before it can drop a table.
   await server.start({ shared_buffers: "128MB" });
   return (megabytes: number) =>
     shell(`mount -o remount,size=$(($(df -m --output=used data | tail -n 1) + ${megabytes}))m data`);

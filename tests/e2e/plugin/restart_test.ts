@@ -201,7 +201,8 @@ Deno.test("a move or a restore ends with its applications restarted", async (t) 
   });
 
   await step("a restore names the rows of a template's extension that its copy lacks", async () => {
-    // No extension that comes with PostgreSQL has a configuration table. The owner cannot fill this one.
+    // No extension that comes with PostgreSQL has a configuration table, so the test adds `units` to one.
+    // The owner may not insert into `units`, so a copy lacks its rows.
     await sql(rig.to, "CREATE DATABASE seeded IS_TEMPLATE true");
     await sql(
       rig.to,
