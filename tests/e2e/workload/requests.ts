@@ -34,7 +34,8 @@ export async function complete(tenant: Tenant, intent: TransferIntent): Promise<
   }
 }
 
-async function lastServerStart(tenant: Tenant): Promise<number> {
+/** Waits until the tenant's servers are up, and returns when the last one started, in milliseconds since the epoch. */
+export async function lastServerStart(tenant: Tenant): Promise<number> {
   const rows = await tenant.retry(() =>
     Promise.all(tenant.servers.map((server) => server.admin("SELECT pg_postmaster_start_time() AS time")))
   );

@@ -1,18 +1,22 @@
 /** Copies and restores a tenant's PostgreSQL database with the plugin's requests, and updates the model. @module */
 import { assert, assertEquals } from "@std/assert";
 import { delay } from "@std/async";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import { newCopyRequest } from "../../../src/api/copy_request.ts";
 import type { TransferIntent } from "../../../src/api/transfer_request.ts";
 import { replacedIn } from "../../support/points.ts";
 import { RECORD_DATABASE } from "../postgres/support.ts";
 import { isReady } from "../support/namespace.ts";
-import { complete } from "./requests.ts";
+import { complete, lastServerStart } from "./requests.ts";
 import type { Server } from "./servers.ts";
 import { COPY, MAIN, NAME, type Tenant } from "./tenant.ts";
 
 const PURGE_AT = "(record::jsonb #>> '{lock,purgeAt}')::timestamptz";
 
-/** Replaces the tenant's copy with a new one. */
+/**
+ * Replaces the tenant's copy with a new one. The operator does not repeat a load that saw its server crash, because
+ * the disk may be full. So the tenant asks for another attempt, as the message advises, but only once for each crash.
+ */
 export async function copy(tenant: Tenant): Promise<void> {
   const { ns, servers: [{ engine, version }] } = tenant;
   await deleteCopy(tenant);
@@ -23,9 +27,14 @@ export async function copy(tenant: Tenant): Promise<void> {
     recoveryWindow: "0s",
     restoreFrom: { database: { name: NAME } },
   };
-  await ns.apply(COPY, spec, { annotations: newCopyRequest(Date.now()) });
+  const askedAt = Date.now();
+  await ns.apply(COPY, spec, { annotations: newCopyRequest(askedAt) });
   await tenant.retry(async () => {
     const resource = (await ns.get(COPY))!;
+    if (resource.status?.transfer?.phase === "Failed") {
+      const startedAt = await lastServerStart(tenant);
+      if (startedAt > askedAt) await ns.annotate(COPY, ANNOTATION.reconcile, `${startedAt}`);
+    }
     assert(isReady(resource), `the copy is not ready: ${JSON.stringify(resource.status)}`);
   });
   tenant.copied = tenant.rows;
