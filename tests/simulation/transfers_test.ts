@@ -4,7 +4,9 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { EMPTY_PLAN, type TimedAction } from "./harness/plans/plan.ts";
+import type { ExternalDatabase } from "../../src/api/schema.ts";
+import { isObserveOnly } from "../../src/resource/model/spec.ts";
+import { EMPTY_PLAN, type Plan, type TimedAction } from "./harness/plans/plan.ts";
 import { runPlan } from "./harness/run.ts";
 
 const spec = {
@@ -15,15 +17,18 @@ const spec = {
   onMissing: "Report",
 } as const;
 const WEEK = 7 * 86_400_000;
+const PLAN: Plan = {
+  ...EMPTY_PLAN,
+  adoption: "all",
+  cloud: { undelete: true, provisionMs: 100, modifyMs: 100 },
+  transfers: { servers: ["one", "two"], faultRate: 0, jobFaultRate: 0, jobMs: 500 },
+};
 
 /** Runs the actions on the resources `a` and `b`, and returns what happened in their transfers. */
 async function run(...actions: TimedAction[]): Promise<string[]> {
   const { violation, coverage } = await runPlan({
-    ...EMPTY_PLAN,
+    ...PLAN,
     chaosMs: Math.max(...actions.map(({ at }) => at), 110_000) + 10_000,
-    adoption: "all",
-    cloud: { undelete: true, provisionMs: 100, modifyMs: 100 },
-    transfers: { servers: ["one", "two"], faultRate: 0, jobFaultRate: 0, jobMs: 500 },
     actions: [{ at: 0, do: "create", name: "a", spec }, { at: 0, do: "create", name: "b", spec }, ...actions],
   }, {
     onWorld: (world) => world.transfers!.jobs.fate = () => ["succeeds", 10_000],
@@ -61,6 +66,22 @@ Deno.test("an import whose status is erased while it moves back ends with its da
     { at: 400_000, do: "move", name },
   );
   assert(steps.includes("import moved back"), `${steps}`);
+});
+
+Deno.test("an observer of an import's old database reports that database as failed", async () => {
+  let observer = (): ExternalDatabase | undefined => undefined;
+  const { violation } = await runPlan({
+    ...PLAN,
+    chaosMs: 120_000,
+    actions: [
+      { at: 0, do: "import", name: "legacy", spec: { ...spec, providerId: "one/legacy" } },
+      { at: 20_000, do: "observe", name: "observer", nth: 0, spec },
+      { at: 30_000, do: "move", name: "legacy" },
+    ],
+  }, { onWorld: ({ store }) => observer = () => store.all().find(isObserveOnly) });
+  assertEquals(violation, undefined);
+  const { providerId, providerState } = observer()!.status!;
+  assertEquals([providerId, providerState], ["one/legacy", "Moved"]);
 });
 
 /** The oracles alone judge these plans, in which `a` has replaced data on its first server and `b` on its only one. */

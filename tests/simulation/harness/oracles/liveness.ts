@@ -366,7 +366,8 @@ function observedProblem(
   if (status?.providerId !== record.id) {
     return `does not observe ${record.id}: ${condition(object, "Synced")}`;
   }
-  if (record.state === "Failed") return expectReason(object, "DatabaseFailed");
+  // The provider also reports the old database of a move as failed.
+  if (record.state === "Failed" || hasMoved(world, record.id)) return expectReason(object, "DatabaseFailed");
   if (record.state === "Locked") return expectReason(object, "Conflict");
   if (record.state !== "Available") return `its database is ${record.state}`;
   if (world.transfers?.isIncomplete(record.id)) return expectReason(object, "CopyFailed");
