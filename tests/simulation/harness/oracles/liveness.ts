@@ -366,7 +366,7 @@ function observedProblem(
   if (status?.providerId !== record.id) {
     return `does not observe ${record.id}: ${condition(object, "Synced")}`;
   }
-  // The provider also reports the old database of a move as failed.
+  // After a move, the old database is still `Available` in the mock cloud, but the provider reports it as failed.
   if (record.state === "Failed" || hasMoved(world, record.id)) return expectReason(object, "DatabaseFailed");
   if (record.state === "Locked") return expectReason(object, "Conflict");
   if (record.state !== "Available") return `its database is ${record.state}`;
